@@ -25,6 +25,17 @@ blocking::Client client_of(const Cluster& cluster) { return blocking::Client::fr
 
 testing::ScriptedReply denial() { return {core::grpc_status::permission_denied, "read only"}; }
 
+/// The test cluster begins with a record of the number of shards, and a real server does not.
+void set_lock(const Cluster& cluster, const std::string& fields) {
+  blocking::Client client = blocking::Client::from_url(cluster.plain_url() + "?confirm=never").value();
+  REQUIRE(client.put(util::lock_key, "version=1;" + fields));
+}
+
+bool records(const Cluster& cluster, std::uint32_t shards) {
+  const std::string number = std::to_string(shards);
+  return lock_of(cluster).ends_with(";shards=" + number + ";max_shards=" + number + ";");
+}
+
 /// Opens all shards, and returns when the views list them.
 void open_all(const Cluster& cluster) {
   Guest guest{cluster};
@@ -59,40 +70,82 @@ TEST_CASE("A client that is destroyed during an opening releases the lock") {
   CHECK(is_free(cluster));
 }
 
-TEST_CASE("On a server whose shards are open, only the first client without a number writes") {
-  const Cluster cluster = start({.election = 5ms});
-  open_all(cluster);
-  const std::string before = lock_of(cluster);
-  CHECK(ended(Guest{cluster}.get(key_of(1))) == "ok");
-  CHECK(lock_of(cluster) == before);
+TEST_CASE("The first program opens all shards and records their number before its close ends, whatever the lock had") {
+  const Cluster cluster = start({.total_shards = 7, .election = 5ms, .view_interval = 100ms, .opening = 1ms});
+  set_lock(cluster,
+           GENERATE("state=free;", "state=free;max_shards=1;", "state=free;shards=4;", "state=free;shards=9;"));
+  Guest guest{{.nodes = cluster.addresses()}};
+  CHECK(ended(guest.get(key_of(1, 7))) == "ok");
+  REQUIRE(guest.close({}));
+  CHECK(records(cluster, 7));
+  CHECK(is_free(cluster));
+  CHECK(cluster.counters().openings == 6);
+}
 
+TEST_CASE("A client that is destroyed during its proof releases the lock, and records nothing") {
+  const Cluster cluster = start({.election = 5ms, .view_interval = 1h});
+  set_lock(cluster, "state=free;");
   CHECK(ended(client_of(cluster).get(key_of(1))) == "ok");
-  const std::string recorded = lock_of(cluster);
-  CHECK(recorded.find("max_shards=4;") != std::string::npos);
-  for (std::uint32_t shard = 0; shard < 4; ++shard) CHECK(ended(client_of(cluster).get(key_of(shard))) == "ok");
-  CHECK(lock_of(cluster) == recorded);
+  CHECK(is_free(cluster));
+  CHECK(lock_of(cluster).find("shards=") == std::string::npos);
 }
 
-TEST_CASE("Short programs stop writing the lock for a key whose shard is open") {
-  const Cluster cluster = start({.total_shards = 16, .view_interval = 100ms});
-  const std::string key = key_of(GENERATE(0U, 5U), 16);
-  // The first one opens the shard, and the second one notices that it was open.
-  for (int program = 0; program < 2; ++program) CHECK(ended(client_of(cluster).get(key)) == "ok");
-  const std::string recorded = lock_of(cluster);
-  std::this_thread::sleep_for(cluster.config().view_interval);  // The record counts from the next view on.
-  CHECK(ended(client_of(cluster).get(key)) == "ok");
-  CHECK(lock_of(cluster) == recorded);
+TEST_CASE("On a server whose shards are open, no client with a record or a right hint writes") {
+  const Cluster cluster = start({.election = 5ms, .view_interval = 100ms});
+  open_all(cluster);
+  const bool has_record = GENERATE(false, true);
+  set_lock(cluster, has_record ? "state=free;shards=4;" : "state=free;");
+  const std::string before = lock_of(cluster);
+  Guest guest{has_record ? ClientOptions{.nodes = cluster.addresses()} : cluster.client_options()};
+  for (std::uint32_t shard = 0; shard < 4; ++shard) CHECK(ended(guest.get(key_of(shard))) == "ok");
+  CHECK_FALSE(guest->cluster()->total_shards_in_doubt);
+  REQUIRE(guest.close({}));
+  CHECK(lock_of(cluster) == before);
 }
 
-TEST_CASE("With a proven number in the lock, a client writes only for a shard that is not listed") {
-  const Cluster cluster = start({.total_shards = 16, .election = 5ms, .view_interval = 100ms});
-  REQUIRE(Client::find_total_shards(cluster.client_options()) == 16);
+TEST_CASE("On a large server a count corrects the record, and a client then opens only a few shards") {
+  const Cluster cluster = start({.total_shards = 64, .election = 5ms, .view_interval = 100ms, .opening = 1ms});
+  set_lock(cluster, GENERATE("state=free;", "state=free;shards=4;", "state=free;shards=100;"));
+  REQUIRE(Client::find_total_shards(cluster.client_options()) == 64);
+  CHECK(records(cluster, 64));
   const std::string recorded = lock_of(cluster);
-  CHECK(recorded.find("max_shards=16;") != std::string::npos);
-  CHECK(ended(client_of(cluster).get(key_of(15, 16))) == "ok");
+  CHECK(ended(client_of(cluster).get(key_of(63, 64))) == "ok");
   CHECK(lock_of(cluster) == recorded);
-  CHECK(ended(client_of(cluster).get(key_of(6, 16))) == "ok");
-  CHECK(lock_of(cluster) != recorded);
+  CHECK(ended(client_of(cluster).get(key_of(6, 64))) == "ok");
+  CHECK(cluster.counters().openings < 12);
+}
+
+TEST_CASE("An operation that times out behind the holder of the lock says so") {
+  const Cluster cluster = start();
+  set_lock(cluster, "state=held;owner=other;");
+  const auto read = Guest{cluster}.get(key_of(1), {.timeout = 500ms});
+  REQUIRE(ended(read) == "deadline_exceeded");
+  CHECK(read.error().cause == ErrorCause::shard_opening);
+  CHECK(read.error().message.find("waited for the lock") != std::string::npos);
+}
+
+TEST_CASE("A read succeeds although the node refuses the lock's key, in whatever form") {
+  Cluster cluster = start({.election = 5ms, .view_interval = 100ms});
+  using namespace core::grpc_status;
+  const int status = GENERATE(permission_denied, unauthenticated, unimplemented, unavailable);
+  const testing::Fault fault = cluster.reply_with({status, "no"}, {.key = std::string{util::lock_key}});
+  CHECK(ended(client_of(cluster).get(key_of(1))) == "ok");
+}
+
+TEST_CASE("A client that may not write the lock leaves the closed shards of a small server to others") {
+  Cluster cluster = start({.election = 5ms, .view_interval = 100ms, .opening = 1ms});
+  std::optional fault =
+      cluster.reply_with(denial(), {.method = testing::Method::put, .key = std::string{util::lock_key}});
+  Guest reader{cluster};
+  const auto read = reader.get(key_of(1), {.timeout = 500ms});
+  REQUIRE(ended(read) == "deadline_exceeded");
+  for (const char* remedy : {"norikv-client/", "norikv warm", "confirm=never"})
+    CHECK(read.error().message.find(remedy) != std::string::npos);
+  CHECK(cluster.counters().openings == 0);
+
+  fault.reset();
+  open_all(cluster);
+  CHECK(ended(reader.get(key_of(1))) == "ok");
 }
 
 TEST_CASE("The lock's requests use up no fault, and show in no count and no version") {
@@ -113,8 +166,9 @@ TEST_CASE("The lock's requests use up no fault, and show in no count and no vers
   CHECK(stats.nodes.front().attempts == 1);
 }
 
-TEST_CASE("A client that may not write the lock opens its shard all the same, and warns once") {
+TEST_CASE("Without a record, a client that may not write the lock opens its shard all the same, and warns once") {
   Cluster cluster = start();
+  set_lock(cluster, "state=free;");
   const testing::Fault fault =
       cluster.reply_with(denial(), {.method = testing::Method::put, .key = std::string{util::lock_key}});
   Guest guest{cluster};

@@ -33,7 +33,7 @@ Host::Host(const Scenario& scenario, std::size_t index, Agenda& agenda, Trace& t
       policy_(scenario, agenda, index),
       mutant_(mutation != nullptr && mutation->from_url == scenario.from_url ? mutation : nullptr, scenario, policy_,
               session_),
-      session_(mutant_.options(), scenario.seed * 31 + index, {}, core::OwnKeys::unused),
+      session_(mutant_.options(), scenario.seed * 31 + index),
       admission_(mutant_.options().limits, session_.leader_table(), scenario.options.nodes.size()),
       network_(scenario, index, agenda, trace, servers, *this),
       servers_(servers),

@@ -60,6 +60,7 @@ class Servers {
 
   [[nodiscard]] const testing::Openings& openings() const { return openings_; }
   [[nodiscard]] std::optional<std::string> stored(std::string_view key) { return model_->stored(key, agenda_.now()); }
+  void seed(std::string_view key, std::string_view value) { model_->seed(key, value, agenda_.now()); }
   [[nodiscard]] wire::View view(std::size_t node);
   [[nodiscard]] std::uint64_t view_epoch(std::size_t node);
   [[nodiscard]] TimePoint next_view(std::size_t node);

@@ -10,6 +10,8 @@
 #include "simulation/guarantees/history.hpp"
 #include "simulation/host.hpp"
 #include "simulation/users.hpp"
+#include "testing/model/lock_record.hpp"
+#include "util/own_keys.hpp"
 
 namespace norikv::simulation {
 namespace {
@@ -27,6 +29,8 @@ class World {
         trace_(agenda_, tracing == Tracing::on),
         servers_(scenario_, agenda_, trace_),
         chaos_(scenario_, agenda_, servers_, hosts_) {
+    if (scenario_.cluster.nodes == 1 && Dice{seed, 14}.chance(0.5))
+      servers_.seed(util::lock_key, testing::free_lock_with(scenario_.cluster.total_shards));
     for (std::size_t client = 0; client < scenario_.clients; ++client) {
       hosts_.push_back(std::make_unique<Host>(scenario_, client, agenda_, trace_, servers_, mutation));
       users_.push_back(std::make_unique<Users>(scenario_, *hosts_.back(), agenda_, values_));

@@ -16,7 +16,18 @@ namespace {
 
 /// A server with one offset for all shards, which answers at once.
 struct World {
-  explicit World(GivenShards given = {4, true}) : shards(given) { shards.on_answer(0, 3, key_hash("user:123"), now); }
+  explicit World(GivenShards given) : shards(given) { shards.on_answer(0, 3, key_hash("user:123"), {}); }
+  World() : World(GivenShards{}) {
+    shards.on_lock(0, 4, true);
+    show({0, 1, 2, 3});
+  }
+
+  void show(const std::vector<std::uint32_t>& open) {
+    wire::LeaderView view;
+    view.epoch = ++epoch;
+    for (const std::uint32_t shard : open) view.shards.push_back({shard});
+    shards.on_view(0, view, true, now += 1s);
+  }
 
   OwnAnswer serve(const OwnRequest& request) {
     if (request.method == wire::Method::get) {
@@ -46,7 +57,7 @@ struct World {
   }
   [[nodiscard]] MeasuredOffsets::Question question(std::int64_t found, WatchId stream = WatchId{1}) {
     now += 1s;
-    return {0, key_hash("user:123"), found, stream, now - 150ms, now};
+    return {0, key_hash("user:123"), found, stream, now};
   }
   Author author_of(const MeasuredOffsets::Question& asked) {
     if (offsets.author_of(asked, now) == Author::pending) run();
@@ -58,6 +69,7 @@ struct World {
   MeasuredOffsets offsets{shards, random, OwnKeys::used};
   TimePoint now{1h};
   std::map<std::string, Entry> keys;
+  std::uint64_t epoch = 0;
   std::uint64_t index = 0;
   std::uint64_t offset = 14;
   std::set<std::size_t> loses;  // the numbers of writes, from 1
@@ -148,18 +160,27 @@ TEST_CASE("A measurement that is stopped removes what it has written") {
   CHECK(world.keys.empty());
 }
 
-TEST_CASE("Without the number of shards, a measurement waits for a view and uses the listed shard") {
-  World world{GivenShards{}};
+TEST_CASE("Without a proven number of shards, a measurement waits until views prove the shard of the key") {
+  World world{GENERATE(GivenShards{}, GivenShards{2}, GivenShards{.number = 2, .is_pinned = true})};
+  world.show({0, 1});
   const MeasuredOffsets::Question question = world.question(14);
   CHECK(world.author_of(question) == Author::pending);
   CHECK(world.written.empty());
 
   // The key is in shard 3 with 4 to 37 shards.
-  const wire::View view{1, {{"node0", "", ""}}, {{0, {{"node0", true}}}, {3, {{"node0", true}}}}};
-  world.shards.on_view(0, view, true, world.now);
+  world.shards.on_served(0, question.key, world.now, world.now);
+  world.show({0, 1, 3});
+  CHECK(world.author_of(question) == Author::pending);
+  world.show({0, 1, 3});
   CHECK(world.author_of(question) == Author::self);
   CHECK(shard_of(world.written.at(0), 4) == 3);
   CHECK(shard_of(world.written.at(0), 37) == 3);
+}
+
+TEST_CASE("A measurement that rests on the user's number names no other author") {
+  World world{GivenShards{.number = 4, .is_pinned = true}};
+  CHECK(world.author_of(world.question(14)) == Author::self);
+  CHECK(world.author_of(world.question(15)) == Author::unknown);
 }
 
 }  // namespace norikv::core::measured_offsets_test

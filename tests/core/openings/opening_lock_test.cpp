@@ -1,5 +1,7 @@
 #include "core/openings/opening_lock.hpp"
 
+#include <set>
+
 #include "support/catch.hpp"
 #include "util/own_keys.hpp"
 
@@ -7,13 +9,14 @@ namespace norikv::core::opening_lock_test {
 
 using namespace std::chrono_literals;
 using State = LockValue::State;
+using Access = OpeningLock::Access;
 using Status = OwnAnswer::Status;
 
 namespace {
 
-/// One client's lock, and the key on a server that answers at once.
+/// One client's lock, and the key on a server that answers reads at once.
 struct World {
-  explicit World(OpeningLock::Role role = OpeningLock::Role::takes) : lock("me", role, random) {}
+  explicit World(Access access = Access::takes) : lock("me", access, random) { lock.on_view(10, now); }
 
   void store(const std::string& value) { key = Entry{value, Version{0, ++index}}; }
   void store(const LockValue& value) { store(encode(value)); }
@@ -25,38 +28,53 @@ struct World {
       return {read_status, key};
     }
     writes.push_back(request);
+    now += write_time;
     if (request.if_match && request.if_match != key.value().version) return {Status::refused};
+    if (used_keys.contains(request.idempotency_key)) return {Status::ok};
     if (write_status == Status::ok && !drops_writes) store(request.value);
     return {write_status};
   }
   /// Serves the next request, which must be due.
-  void step() { lock.on_answer(serve(lock.next_request(situation, now).value()), now); }
+  void step() { lock.on_answer(serve(lock.next_request(situation, now).value()), last_success, now); }
   /// Serves all requests that are due within this time.
   void run(Duration time = 0s) {
     for (const TimePoint end = now + time;;) {
-      while (const std::optional<OwnRequest> request = lock.next_request(situation, now))
-        lock.on_answer(serve(*request), now);
-      if (now == end) return;
+      while (const std::optional<OwnRequest> request = lock.next_request(situation, now)) {
+        const OwnAnswer answer = serve(*request);
+        lock.on_answer(answer, last_success, now);
+      }
+      if (now >= end) return;
       now = std::min(lock.next_deadline().value_or(end), end);
     }
   }
   /// Takes the lock, and sends an opening.
   void open() {
     run();
-    REQUIRE(lock.is_held(now));
-    situation.has_waiters = false;
-    situation.oldest_opening = now;
+    REQUIRE(is_held());
+    situation = {.has_openings = true};
   }
+  /// Like `run`, with a view each second.
+  void run_with_views(Duration time) {
+    for (; time > 0s; time -= 1s) {
+      run(std::min<Duration>(time, 1s));
+      if (time >= 1s) lock.on_view(10, now);
+    }
+  }
+  [[nodiscard]] bool is_held() const { return lock.state() == OpeningLock::State::holding && lock.permits(now); }
+  [[nodiscard]] bool is_idle() const { return lock.state() == OpeningLock::State::idle; }
 
   util::Random random{1};
   OpeningLock lock;
-  OpeningLock::Situation situation{.has_waiters = true, .operations = 1};
+  OpeningLock::Situation situation{.is_wanted = true};
   TimePoint now{1h};
+  TimePoint last_success{};
   std::optional<Entry> key;
   std::uint64_t index = 0;
   Status read_status = Status::ok;
   Status write_status = Status::ok;
+  Duration write_time{};
   bool drops_writes = false;
+  std::set<std::string> used_keys;
   int reads = 0;
   std::vector<OwnRequest> writes;
 };
@@ -72,11 +90,11 @@ TEST_CASE("The lock permits an opening only after two writes were read back, and
   world.open();
   world.run();
   CHECK(world.stored().state == State::held);
-  world.situation.oldest_opening.reset();
+  world.situation.has_openings = false;
   world.run();
   CHECK(world.stored().state == State::free);
   CHECK_FALSE(world.lock.permits(world.now));
-  CHECK_FALSE(world.lock.is_busy());
+  CHECK(world.is_idle());
   CHECK(world.writes.size() == 3);
 }
 
@@ -86,16 +104,6 @@ TEST_CASE("Each write of the lock has the version that was read, or the idempote
   world.run();
   CHECK(world.writes.at(0).idempotency_key == std::string{util::lock_key} + "/0");
   CHECK(world.writes.at(1).if_match == Version{0, 1});
-}
-
-TEST_CASE("A creation that the server has lost is repeated under the next idempotency key") {
-  World world;
-  world.drops_writes = true;
-  world.run();
-  world.drops_writes = false;
-  world.run(100ms);
-  CHECK(world.writes.at(1).idempotency_key == std::string{util::lock_key} + "/1");
-  CHECK(world.lock.is_held(world.now));
 }
 
 TEST_CASE("A client whose claim was overwritten waits") {
@@ -109,7 +117,7 @@ TEST_CASE("A client whose claim was overwritten waits") {
 }
 
 TEST_CASE("A client waits for as long as the holder renews the lock") {
-  World world{GENERATE(OpeningLock::Role::takes, OpeningLock::Role::only_obeys)};
+  World world{GENERATE(Access::takes, Access::obeys)};
   for (std::uint64_t write = 1; write <= 60; ++write) {
     world.store({State::held, "other", write});
     world.run(1s);
@@ -152,7 +160,6 @@ TEST_CASE("The holder renews the lock through an opening of a minute, and gets i
     REQUIRE(world.stored().write > before);
   }
   CHECK(world.lock.permits(world.now));
-  CHECK(world.lock.has_slow_opening());
   world.store({State::claimed, "other", 1});
   world.run(OpeningLock::takeover_pause - 1ms);
   CHECK(world.stored().owner == "me");
@@ -164,7 +171,7 @@ TEST_CASE("A holder that was frozen sends no opening before it has renewed the l
   world.now += OpeningLock::lease + OpeningLock::takeover_pause;
   CHECK_FALSE(world.lock.permits(world.now));
   world.store({State::held, "other", 2});
-  world.situation.has_waiters = true;
+  world.situation.is_wanted = true;
   world.run(1s);
   CHECK_FALSE(world.lock.permits(world.now));
   CHECK(world.stored().owner == "other");
@@ -174,55 +181,11 @@ TEST_CASE("After a restart the holder reads and renews the lock before it sends 
   World world;
   world.open();
   world.lock.on_possible_restart();
-  world.situation = {.has_waiters = true, .operations = 1};
+  world.situation = {.is_wanted = true};
   world.step();
   CHECK_FALSE(world.lock.permits(world.now));
   world.run();
   CHECK(world.lock.permits(world.now));
-}
-
-TEST_CASE("A client with further operations keeps the lock between openings, but not while it is idle") {
-  World world;
-  world.situation.operations = 2;
-  world.open();
-  world.situation.oldest_opening.reset();
-  world.run(OpeningLock::linger / 2);
-  CHECK(world.lock.is_held(world.now));
-  const bool is_idle = GENERATE(false, true);
-  if (is_idle) world.situation.operations = 0;
-  world.run(is_idle ? OpeningLock::longest_idle_time : OpeningLock::linger / 2);
-  CHECK(world.stored().state == State::free);
-}
-
-TEST_CASE("A client that always needs the lock lets others have it after its turn") {
-  World world;
-  world.run(OpeningLock::longest_turn + OpeningLock::poll_interval);
-  CHECK(world.stored().state == State::free);
-  world.run(1s);
-  CHECK(world.lock.is_held(world.now));
-}
-
-TEST_CASE("A client that can't take the lock goes on without it, and says so once") {
-  World world;
-  const auto problem = GENERATE(OpeningLock::Problem::denied, OpeningLock::Problem::failing);
-  const bool of_reads = GENERATE(false, true);
-  const Status status = problem == OpeningLock::Problem::denied ? Status::denied : Status::refused;
-  (of_reads ? world.read_status : world.write_status) = status;
-  world.run(OpeningLock::max_refused_reads * OpeningLock::poll_interval);
-  CHECK(world.lock.permits(world.now));
-  CHECK_FALSE(world.lock.is_busy());
-  CHECK(world.lock.take_problem() == problem);
-  world.run(1s);
-  CHECK_FALSE(world.lock.take_problem());
-}
-
-TEST_CASE("A shard 0 that stores nothing delays a client only briefly, even if the lock was left held") {
-  World world;
-  world.store({State::held, "other", 7});
-  world.drops_writes = true;
-  world.run(OpeningLock::lease + 1s);
-  CHECK(world.lock.permits(world.now));
-  CHECK(world.writes.size() == OpeningLock::max_failed_writes);
 }
 
 TEST_CASE("A holder that can't reach the server lets its program end") {
@@ -232,7 +195,7 @@ TEST_CASE("A holder that can't reach the server lets its program end") {
   world.read_status = Status::unreached;
   world.write_status = Status::unreached;
   world.run(OpeningLock::lease + OpeningLock::poll_interval);
-  CHECK_FALSE(world.lock.is_busy());
+  CHECK(world.is_idle());
   CHECK_FALSE(world.lock.next_deadline());
 }
 
@@ -243,43 +206,118 @@ TEST_CASE("A slow election of shard 0 does not make a client give up the lock") 
   CHECK_FALSE(world.lock.awaits_first_read());  // Operations would repeat the read without a pause.
   world.read_status = Status::ok;
   world.run(OpeningLock::poll_interval);
-  CHECK(world.lock.is_held(world.now));
-}
-
-TEST_CASE("A read that was denied before the first view is tried again") {
-  World world;
-  world.read_status = Status::denied;
-  world.run();
-  world.lock.on_view(true);
-  CHECK_FALSE(world.lock.permits(world.now));
+  CHECK(world.is_held());
 }
 
 TEST_CASE("Without a view a client waits for one, then takes the lock, and in the end only obeys it") {
   World world;
-  world.situation.has_view = false;
+  world.lock.on_possible_restart();
   world.run(OpeningLock::longest_wait_for_view / 2);
   CHECK(world.writes.empty());
-  const bool is_refused = GENERATE(false, true);
-  if (is_refused) world.lock.on_stream_refused();
-  world.run(is_refused ? 0s : OpeningLock::longest_wait_for_view / 2);
-  CHECK(world.lock.is_held(world.now));
-  world.run(OpeningLock::longest_time_without_view + OpeningLock::longest_turn);
-  CHECK(world.lock.take_problem() == OpeningLock::Problem::no_views);
+  world.situation.is_stream_refused = GENERATE(false, true);
+  world.run(world.situation.is_stream_refused ? 0s : OpeningLock::longest_wait_for_view / 2);
+  CHECK(world.is_held());
+  world.situation.is_wanted = false;
+  world.run(OpeningLock::longest_time_without_view);
+  world.situation.is_wanted = true;
+  world.run();
+  CHECK(world.lock.access() == Access::no_views);
   CHECK(world.stored().state == State::free);
   CHECK(world.lock.permits(world.now));
 }
 
-TEST_CASE("A number that is proven later is recorded once, and only by a client that has held the lock") {
+TEST_CASE("A lock whose epoch is far from the view's is taken over without waiting for the lease") {
+  const auto [epoch, is_old] = GENERATE(table<std::uint64_t, bool>({{6, true}, {7, false}, {13, false}, {500, true}}));
   World world;
-  const bool has_held = GENERATE(true, false);
-  if (has_held) world.open();
-  world.situation = {};
-  world.run(2s);
-  const std::size_t before = world.writes.size();
-  world.situation = {.record = {4}, .has_proof = true};
-  world.run(2s);
-  CHECK(world.writes.size() - before == (has_held ? 1 : 0));
-  if (has_held) CHECK(world.stored() == LockValue{State::free, "me", 4, {4}});
+  world.store({State::held, "other", 7, epoch});
+  world.run(OpeningLock::takeover_pause - 1ms);
+  CHECK_FALSE(world.lock.permits(world.now));
+  world.run(1ms);
+  CHECK(world.is_held() == is_old);
+}
+
+TEST_CASE("An old epoch does not count against a holder that is seen to be alive, or for a client that only obeys") {
+  const Access access = GENERATE(Access::takes, Access::obeys);
+  World world{access};
+  world.store({State::held, "other", 7, access == Access::takes ? 10U : 1U});
+  world.run();
+  if (access == Access::takes) world.store({State::held, "other", 8, 1});
+  world.run(1s);
+  CHECK(world.writes.empty());
+  CHECK_FALSE(world.lock.permits(world.now));
+}
+
+TEST_CASE("A lock that has been removed many times is created again at once") {
+  World world;
+  for (int used = 0; used < 50; ++used)
+    world.used_keys.insert(std::string{util::lock_key} + "/" + std::to_string(used));
+  world.run();
+  CHECK(world.is_held());
+}
+
+TEST_CASE("A shard 0 that stores nothing delays a client only briefly, even if the lock was left held") {
+  World world;
+  if (GENERATE(false, true)) world.store({State::held, "other", 7});
+  world.drops_writes = true;
+  world.write_time = server::commit_interval;
+  world.run(OpeningLock::lease + 2s);
+  CHECK(world.lock.permits(world.now));
+  CHECK(world.writes.size() == OpeningLock::max_failed_writes);
+}
+
+TEST_CASE("A client whose writes are refused in any form goes on without the lock in less than 2 s") {
+  World world;
+  world.write_status = GENERATE(Status::denied, Status::rejected, Status::refused, Status::unreached);
+  if (world.write_status == Status::unreached && GENERATE(false, true)) world.write_time = 600ms;  // its timeout
+  world.run(1500ms);
+  CHECK(world.lock.permits(world.now));
+  CHECK(world.is_idle());
+  CHECK(world.lock.access() == (world.write_status == Status::denied ? Access::denied : Access::failing));
+}
+
+TEST_CASE("Reads that keep failing turn the lock off in less than 2 s, but only while the node is seen to work") {
+  World world;
+  world.read_status = Status::unreached;
+  const bool has_views = GENERATE(false, true);
+  if (has_views)
+    world.run_with_views(1700ms);
+  else
+    world.run(1min);
+  CHECK(world.lock.permits(world.now) == has_views);
+}
+
+TEST_CASE("A read that is never answered turns the lock off, but one that a pause of the server delays does not") {
+  World world;
+  const std::optional<OwnRequest> read = world.lock.next_request(world.situation, world.now);
+  const bool is_pause = GENERATE(false, true);
+  world.run(is_pause ? 10s : 1s);
+  world.lock.on_view(11, world.now);
+  world.run(100ms);
+  if (is_pause) world.lock.on_answer(world.serve(read.value()), {}, world.now);
+  world.run(500ms);
+  CHECK(world.lock.access() == (is_pause ? Access::takes : Access::unreadable));
+}
+
+TEST_CASE("A rejected read lets the waiting requests go, and turns the lock off only after one of them is served") {
+  World world;
+  world.read_status = Status::rejected;
+  world.run();
+  CHECK(world.lock.permits(world.now));
+  CHECK_FALSE(world.lock.permits(world.now + 1us));
+  const bool is_served = GENERATE(false, true);
+  if (is_served) world.last_success = world.now + 1ms;
+  world.run(1s);
+  CHECK(world.lock.access() == (is_served ? Access::unreadable : Access::takes));
+}
+
+TEST_CASE("A read that was denied before the first view is tried again") {
+  World world;
+  world.lock.on_possible_restart();
+  world.read_status = Status::denied;
+  world.run();
+  REQUIRE(world.lock.permits(world.now));
+  world.lock.on_view(0, world.now);
+  CHECK_FALSE(world.lock.permits(world.now));
 }
 
 }  // namespace norikv::core::opening_lock_test

@@ -406,25 +406,59 @@ TEST_CASE("A key finds its shard open if views list the one that it has with the
   const std::uint64_t key = key_hash("user:123");
   world.open.insert(3);
   world.show(2);
-  const auto [most, is_open] = GENERATE(table<std::uint32_t, bool>({{4, true}, {37, true}, {38, false}, {2, false}}));
-  static_cast<void>(world.number.set_recorded(0, {most}));
-  CHECK(world.number.finds_open(0, jump_hash(key, 1024), key) == is_open);
+  const auto [shards, is_open] = GENERATE(table<std::uint32_t, bool>({{4, true}, {37, true}, {38, false}, {2, false}}));
+  world.number.on_lock(0, shards, true);
+  CHECK(world.number.finds_open(0, jump_hash(key, world.number.total()), key) == is_open);
 }
 
-TEST_CASE("A prompt answer lowers the recorded number, unless the view may lack a shard that was just opened") {
-  World world{4};
-  world.open.insert(3);
-  world.show(2);
-  const bool is_view_newer = GENERATE(true, false);
-  static_cast<void>(world.number.set_recorded(0, {.opened_in = is_view_newer ? world.epoch - 1 : world.epoch}));
-  world.number.on_opening_end(0, {key_hash("user:123"), world.now, false, true}, world.now);
-  CHECK(world.number.record(0) == (is_view_newer ? core::ShardRecord{.likely_most = 37, .likely_in = world.epoch}
-                                                 : core::ShardRecord{.opened_in = world.epoch}));
+TEST_CASE("A recorded number replaces a hint at once, and a pinned number for everything but routing") {
+  World world{4, GENERATE(GivenShards{}, GivenShards{2}, GivenShards{1024})};
+  world.number.on_lock(0, 4, true);
+  CHECK(world.number.total() == 4);
+  CHECK_FALSE(world.number.queueing_range());
 
-  // A program that takes no lock may have just opened a shard, so the number counts only after the next view.
-  CHECK_FALSE(world.number.finds_open(0, 928, key_hash("user:123")));
-  world.show();
-  CHECK(world.number.finds_open(0, 928, key_hash("user:123")) == is_view_newer);
+  const std::uint32_t pin = GENERATE(2U, 1024U);
+  World pinned{4, {.number = pin, .is_pinned = true}};
+  pinned.open_first(4);
+  pinned.number.on_lock(0, 4, true);
+  CHECK(pinned.number.total() == pin);
+  CHECK(pinned.number.queueing_range() == ShardRange{4, 4});
+  CHECK(pinned.number.locate(0, key_hash("user:123")).value().shard == 3);
+}
+
+TEST_CASE("After a restart a record spares no key the lock until a view lists a second shard") {
+  World world{8};
+  world.number.on_lock(0, 4, true);
+  std::uint64_t key = 1;
+  while (jump_hash(key, 4) != 0 || jump_hash(key, 8) == 0) ++key;
+  CHECK_FALSE(world.number.finds_open(0, 0, key));
+  CHECK(world.expects_openings());
+  world.open = {0, 1, 4};
+  world.show(2);
+  CHECK_FALSE(world.number.record_of(0));
+  CHECK(world.expects_openings());
+}
+
+TEST_CASE("A count does not take the recorded number for its result") {
+  World world{4};
+  world.number.start_counting();
+  world.number.on_lock(0, 8, true);
+  CHECK(world.number.is_count_unknown());
+  world.show(20);
+  CHECK(world.number.total() == 4);
+}
+
+TEST_CASE("A hint that views list exactly spares the lock only if that is free, and has no record") {
+  World world{4, {4}};
+  world.open_first(4);
+  const auto finds_open = [&] { return world.number.finds_open(0, jump_hash(key_through(4), 4), key_through(4)); };
+  CHECK_FALSE(finds_open());
+  world.number.on_lock(0, std::nullopt, false);
+  CHECK_FALSE(finds_open());
+  world.number.on_lock(0, std::nullopt, true);
+  CHECK(finds_open());
+  world.number.on_lock(0, 5, true);
+  CHECK_FALSE(finds_open());
 }
 
 }  // namespace norikv::shard_knowledge_test

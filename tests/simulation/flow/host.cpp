@@ -198,12 +198,13 @@ void FlowHost::send(core::Call call) {
   check_calls_to(node);
 }
 
-// Beyond the limit there may be one request for the lock, and one for each shard whose offset is being measured.
+// Beyond the limit there may be one request for the lock, 32 that open shards, and one for each shard whose offset is
+// being measured.
 void FlowHost::check_calls_to(std::size_t node) {
   const auto own = static_cast<std::size_t>(
       std::ranges::count_if(own_calls_, [node](const auto& each) { return each.second == node; }));
   const std::size_t limit = scenario_.options.limits.in_flight_per_node + own;
-  if (own > 1 + scenario_.cluster.total_shards || (network_.open() > limit && network_.calls_to(node) > limit))
+  if (own > 1 + 32 + scenario_.cluster.total_shards || (network_.open() > limit && network_.calls_to(node) > limit))
     guarantees_.fail("limit", "too many requests are in flight to " + address_of_node(node));
 }
 

@@ -99,6 +99,8 @@ void Guarantees::loop_idle() {
 const ObservedOperation* Guarantees::sent(const core::Call& call, std::size_t node) {
   const auto [entry, fresh] = on_wire_.try_emplace(call.id, OnWire{nullptr, 0, node});
   if (!fresh) fail("call-number", "a call's number is used twice");
+  entry->second.is_own = is_for_own_key(call);
+  if (entry->second.is_own) return nullptr;
   check_in_flight(node);
   const auto content = decode_request(call.method, *call.payload + call.suffix);
   if (!content) fail("foreign-request", "a request that does not parse");

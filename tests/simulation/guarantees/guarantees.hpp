@@ -85,6 +85,7 @@ class Guarantees {
     std::size_t request = 0;
     std::size_t node = 0;
     bool is_recheck = false;
+    bool is_own = false;  // for one of the client's own keys
 
     [[nodiscard]] ObservedRequest& observed() const {
       return (is_recheck ? operation->rechecks : operation->requests)[request];

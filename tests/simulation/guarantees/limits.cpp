@@ -28,9 +28,10 @@ void Guarantees::check_queues() const {
   }
 }
 
-// Abandoned requests count until they complete.
+// Abandoned requests count until they complete. Those for the client's own keys are exempt.
 void Guarantees::check_in_flight(std::size_t node) const {
-  const auto count = std::ranges::count_if(on_wire_, [node](const auto& each) { return each.second.node == node; });
+  const auto count = std::ranges::count_if(
+      on_wire_, [node](const auto& each) { return each.second.node == node && !each.second.is_own; });
   if (static_cast<std::size_t>(count) > scenario_.options.limits.in_flight_per_node)
     fail("limit", std::to_string(count) + " requests are in flight to " + address_of_node(node));
 }

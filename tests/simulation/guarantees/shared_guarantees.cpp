@@ -23,7 +23,7 @@ constexpr Duration harmless_freeze = std::chrono::seconds{1};
 // A client that may not write relies on a read of the lock for half a second. The rest is for two round trips.
 constexpr Duration time_to_notice_lock = std::chrono::milliseconds{750};
 
-/// The upper bound of the number of shards in a value of the lock.
+/// The number of shards in a value of the lock, from the field that all releases read.
 std::optional<std::uint32_t> recorded_in(const std::string& lock) {
   constexpr std::string_view field = ";max_shards=";
   const std::size_t found = lock.find(field);
@@ -69,8 +69,8 @@ void SharedGuarantees::OfClient::on_warning(const WarningEvent& event) {
 
 void SharedGuarantees::check_own_write(const Request& write) {
   if (write.key == util::lock_key) {
-    // Clients open shards without the lock if they rely on a number that is too small.
-    if (recorded_in(write.value).value_or(UINT32_MAX) < scenario_.cluster.total_shards)
+    const std::optional<std::uint32_t> recorded = recorded_in(write.value);
+    if (recorded && recorded != scenario_.cluster.total_shards && recorded != former_number_)
       fail("wrong-record", fmt::format("client {} writes {}", write.client, write.value));
     return;
   }
@@ -135,12 +135,25 @@ void SharedGuarantees::check_openings() {
   }
 }
 
-/// The two cases in which no lock can help.
+/// Without a record, a client takes no lock if exactly as many shards are open as its hint says.
+bool SharedGuarantees::may_trust_wrong_hint(const Request& request) const {
+  const std::uint32_t total = scenario_.cluster.total_shards;
+  const std::uint32_t hint = clients_[request.client].number_.value_or(total);
+  std::set<std::uint32_t> open{0};
+  for (const Request& each : requests_) {
+    const std::uint32_t shard = shard_of(each.key, total);
+    if (shard < hint && each.record->opening_ended.value_or(TimePoint::max()) <= request.record->opening_began)
+      open.insert(shard);
+  }
+  return hint > 1 && hint < total && open.size() == hint;
+}
+
+/// The cases in which the manual promises nothing.
 bool SharedGuarantees::may_overlap(const Request& first, const Request& second) const {
   if (first.client == second.client) return false;
   const TimePoint first_began = *first.record->opening_began;
   const TimePoint second_began = *second.record->opening_began;
-  if (!clients_[first.client].may_write_) return true;
+  if (!clients_[first.client].may_write_ || may_trust_wrong_hint(first) || may_trust_wrong_hint(second)) return true;
   if (!clients_[second.client].may_write_ && second_began < first_began + time_to_notice_lock) return true;
   return std::ranges::any_of(clients_[first.client].freezes_, [&](const auto& freeze) {
     const auto& [from, to] = freeze;

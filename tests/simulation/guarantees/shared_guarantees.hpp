@@ -32,8 +32,8 @@ class SharedGuarantees {
   /// What one client shows.
   class OfClient final : public FlowChecks {
    public:
-    OfClient(SharedGuarantees& all, std::size_t client, bool may_write)
-        : all_(all), client_(client), may_write_(may_write) {}
+    OfClient(SharedGuarantees& all, std::size_t client, bool may_write, std::optional<std::uint32_t> number)
+        : all_(all), client_(client), may_write_(may_write), number_(number) {}
 
     /// Returns the number of the operation.
     std::uint64_t on_asked(OperationKind kind, std::string key, std::optional<std::size_t> bulk = {});
@@ -51,6 +51,7 @@ class SharedGuarantees {
     SharedGuarantees& all_;
     const std::size_t client_;
     const bool may_write_;
+    const std::optional<std::uint32_t> number_;  // of shards, as its user has given it
     std::deque<Asked> asked_;
     std::string owner_field_;  // of the values that it writes to the lock
     bool was_warned_ = false;
@@ -59,7 +60,11 @@ class SharedGuarantees {
 
   SharedGuarantees(const Scenario& scenario, const Agenda& agenda) : scenario_(scenario), agenda_(agenda) {}
 
-  OfClient& add_client(bool may_write) { return clients_.emplace_back(*this, clients_.size(), may_write); }
+  OfClient& add_client(bool may_write, std::optional<std::uint32_t> number) {
+    return clients_.emplace_back(*this, clients_.size(), may_write, number);
+  }
+  /// The lock records this number, which the server had before a restart.
+  void set_former_number(std::uint32_t shards) { former_number_ = shards; }
   void on_freeze(std::size_t client, Duration time);
   /// The client was closed while the server was running, and its last requests have been served since.
   void check_lock_is_left(std::size_t client, const std::optional<std::string>& lock);
@@ -75,6 +80,7 @@ class SharedGuarantees {
  private:
   void check_own_write(const Request& write);
   [[nodiscard]] bool may_overlap(const Request& first, const Request& second) const;
+  [[nodiscard]] bool may_trust_wrong_hint(const Request& request) const;
 
   const Scenario& scenario_;
   const Agenda& agenda_;
@@ -82,6 +88,7 @@ class SharedGuarantees {
   std::deque<Request> requests_;
   std::map<std::uint32_t, std::set<std::string>> measuring_keys_;  // by shard
   std::set<std::uint32_t> updated_shards_;
+  std::optional<std::uint32_t> former_number_;
   std::optional<Violation> violation_;
 };
 

@@ -54,7 +54,7 @@ void Policy::check_end(const OperationRecord& operation) const {
   }
   check_secrets(operation);
   check_maybe_applied(operation);
-  if (operation.had_late_reply) return;
+  if (operation.had_late_reply || operation.has_read_lock) return;
   check_attempts(operation);
   if (operation.has_failed_fast()) return;  // a guarantee judges that
   check_code(operation);

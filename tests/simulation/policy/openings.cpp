@@ -12,11 +12,11 @@ bool Policy::may_be_open(const OnWire& call) const {
 }
 
 void Policy::check_opening(OnWire& latest, const core::Call& call) const {
-  if (wire::is_vector(call.method) || call.method == wire::Method::snapshot_shard || latest.shard == 0) return;
+  if (wire::is_vector(call.method) || call.method == wire::Method::snapshot_shard) return;
   latest.cold = !may_be_open(latest);
   latest.runs_on = !writes(call.method) && call.deadline == agenda_.now() + std::chrono::minutes{1};
   latest.overdue = agenda_.now() + scenario_.options.retry.attempt_timeout;
-  if (!latest.cold && !latest.runs_on) return;
+  if (!latest.cold) return;
   const std::string place = "shard " + std::to_string(latest.shard) + " on " + call.address;
   if (!writes(call.method) && !latest.runs_on)
     fail("opening-aborted", "a read does not have a minute to open " + place);

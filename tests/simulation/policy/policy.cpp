@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "simulation/policy/policy.hpp"
+#include "util/own_keys.hpp"
 
 // Follows each operation and request of the client, and runs the checks of policy on them.
 namespace norikv::simulation {
@@ -68,7 +69,7 @@ void Policy::warning(const WarningEvent& event) {
     collisions_.push_back(event);
   else if (event.kind == WarningKind::no_topology_stream)
     check_stream_warning(event);
-  else if (event.kind != WarningKind::writes_dropped)
+  else if (event.kind != WarningKind::writes_dropped && event.kind != WarningKind::opening_without_lock)
     fail("unexpected-warning", event.message);
 }
 
@@ -98,6 +99,13 @@ void Policy::started(const core::Call& call, OperationRecord* owner, std::size_t
   entry.shard = owner != nullptr ? owner->shard : shard_of(request->write.key, scenario_.cluster.total_shards);
   entry.key = key_hash(request->write.key);
   check_opening(entry, call);
+  entry.is_own = is_for_own_key(call);
+  if (entry.is_own) {
+    entry.is_of_lock = request->write.key == util::lock_key;
+    if (const std::optional<std::uint64_t> number = traced_in(call.metadata))
+      operations_.at(*number).has_read_lock = true;
+    return;
+  }
   check_trials(entry, !writes(call.method) || !request->write.idempotency_key.empty() ||
                           (owner != nullptr && owner->repeatable));
   Belief belief = belief_of(before, after, entry.shard);
@@ -122,7 +130,7 @@ void Policy::started(const core::Call& call, OperationRecord* owner, std::size_t
   }
   if (!operation.had_late_reply) {
     check_repeat(operation, node);
-    check_hedge(operation, node);
+    if (!operation.has_read_lock) check_hedge(operation, node);
     check_route(operation, node, belief);
     check_hops(operation, call.method, node, belief);
   }
@@ -206,10 +214,11 @@ const OperationRecord* Policy::replied(const core::Reply& reply) {
     entry.given_up = entry.operation->attempts[entry.attempt].given_up = true;
   const Meaning meaning = meaning_of(reply, entry.method);
   const bool answered = is_answer(reply, meaning);
-  token_answered(entry.token, reply, answered);
+  if (!entry.is_of_lock || reply.status != core::grpc_status::unauthenticated)
+    token_answered(entry.token, reply, answered);
   if (reply.sent != core::Sent::refused_unprocessed) count_silence(entry, answered);
   learn_open_shards(entry, reply, meaning);
-  if (meaning.success()) budget_steps_.push_back({agenda_.now(), nullptr, 0});
+  if (meaning.success() && !entry.is_own) budget_steps_.push_back({agenda_.now(), nullptr, 0});
   if (entry.operation != nullptr) end_attempt(entry, reply);
   return entry.operation;
 }

@@ -70,7 +70,7 @@ void Policy::check_trials(OnWire& latest, bool repeatable) const {
 void Policy::count_silence(const OnWire& call, bool answered) {
   if (answered)
     silent_.erase(call.node);
-  else if (!call.given_up && !call.runs_on)
+  else if (!call.given_up && !call.runs_on && !call.is_own)
     ++silent_[call.node];
 }
 

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "simulation/shared/situations.hpp"
-#include "util/own_keys.hpp"
 #include "util/text.hpp"
 
 namespace norikv::simulation {
@@ -35,7 +34,7 @@ Load run_load(Deployment& deployment, Dice dice) {
   }
   const OperationKind kind = dice.chance(0.7) ? OperationKind::put : OperationKind::get;
   const TimePoint began = deployment.now();
-  Deployment::Program& program = deployment.start(some_number(dice));
+  Deployment::Program& program = deployment.start(some_right_number(dice));
   if (keys.size() == 1 || dice.chance(0.5)) {
     for (const std::string& key : keys) deployment.expect_success(program, kind, key, "fails");
   } else {
@@ -66,7 +65,7 @@ void run_open_server(Deployment& deployment, Dice& dice) {
   const std::uint32_t total = deployment.scenario().cluster.total_shards;
   // One program opens all shards, or each is opened by a program that ends after its first result.
   const bool has_short_programs = dice.chance(0.5);
-  const Deployment::Number number = some_number(dice);
+  const Deployment::Number number = some_right_number(dice);
   for (std::uint32_t shard = 1; shard < total; ++shard) {
     if (shard == 1 || has_short_programs) deployment.start(number);
     Deployment::Program& program = deployment.programs().back();
@@ -76,21 +75,17 @@ void run_open_server(Deployment& deployment, Dice& dice) {
   deployment.finish();
   deployment.pass(1s);
 
-  // Unless the number is recorded, one client may write.
-  const std::string lock = deployment.stored(util::lock_key).value_or("");
-  bool may_write = lock.find(fmt::format("max_shards={};", total)) == std::string::npos;
   for (int left = 4; left > 0; --left) {
     const std::deque<SharedGuarantees::Request>& requests = deployment.guarantees().requests();
     const auto before = std::ssize(requests);
-    Deployment::Program& program = deployment.start(some_number(dice));
+    Deployment::Program& program = deployment.start(some_right_number(dice));
     deployment.expect_success(program, OperationKind::get, fmt::format("key{}", dice.below(1000)), "fails");
     deployment.finish();
-    const bool has_written = std::any_of(requests.begin() + before, requests.end(), [](auto& it) { return it.writes; });
-    const auto extra = std::ssize(requests) - before - 1;
-    if (has_written ? std::exchange(may_write, false) : extra <= 2) continue;
-    throw Violation{Violation::Kind::guarantee, "needless",
-                    fmt::format("client {} makes {} extra requests on an open server{}", program.index, extra,
-                                has_written ? ", and writes" : "")};
+    // These are the reads of the lock and of the key.
+    if (const auto made = std::ssize(requests) - before; made > 2) {
+      throw Violation{Violation::Kind::guarantee, "needless",
+                      fmt::format("client {} makes {} requests on an open server", program.index, made)};
+    }
   }
 }
 

@@ -24,11 +24,12 @@ class Worker {
  public:
   enum class Style : std::uint8_t { one_result, in_sequence, at_once, in_bulk };
 
-  Worker(Deployment& deployment, const Plan& plan, Deployment::Access access, Dice& dice)
+  Worker(Deployment& deployment, const Plan& plan, Deployment::Access access, Dice& dice,
+         std::optional<Style> style = {})
       : deployment_(deployment),
         dice_(dice),
         program_(deployment.start(some_number(dice), access)),
-        style_(static_cast<Style>(dice.below(access == Deployment::Access::writes ? 4 : 3))),
+        style_(style.value_or(static_cast<Style>(dice.below(access == Deployment::Access::writes ? 4 : 3)))),
         plan_(plan) {
     const std::vector<std::uint32_t>& shards = plan.shards;
     const std::size_t first = dice.below(shards.size());
@@ -55,7 +56,9 @@ class Worker {
   }
 
   void on_outcome(std::size_t key, const Deployment::Outcome& outcome) {
-    if (outcome.error && plan_.turns_fit && outcome.began >= deployment_.calm_since()) {
+    // A reader may have to wait for a writer to open its shard.
+    const bool may_fail = !plan_.turns_fit || !program_.scenario.may_write;
+    if (outcome.error && !may_fail && outcome.began >= deployment_.calm_since()) {
       deployment_.guarantees().fail("fails", fmt::format("operation {} of client {} fails: {}", outcome.operation,
                                                          program_.index, outcome.error->describe()));
     }
@@ -109,10 +112,23 @@ Plan draw_plan(const Scenario& scenario, TimePoint until, Dice& dice) {
       plan.shards.push_back(some_closed_shard(cluster, dice));
     if (dice.chance(0.3)) plan.shards.push_back(0);
   }
-  // A turn can take 3 s, which leaves time for one more only nearby. Turns are short if there are only four shards.
-  const std::size_t fitting = std::size_t{scenario.latency < 1ms ? 2U : 1U} * (cluster.total_shards == 4 ? 2U : 1U);
+  // One turn opens all shards of a small server. On a larger one each program may need a turn of 3 s.
+  const bool is_near = scenario.latency < 1ms;
+  std::size_t fitting = is_near ? 2 : 1;
+  if (cluster.total_shards <= 32) fitting = is_near ? 16 : 2;
   plan.turns_fit = cluster.opening <= quick_opening && plan.programs <= fitting;
   return plan;
+}
+
+/// A probe is a short program with a timeout of 1 s, which is less than the lease.
+void expect_second_probe_to_work(Deployment& deployment, const std::string& key, Dice& dice) {
+  Deployment::Program& first = deployment.start(some_number(dice), Deployment::Access::writes, 1s);
+  static_cast<void>(deployment.run(first, OperationKind::get, key));
+  deployment.close(first);
+  deployment.await(10s, "the probe to end", [&] { return first.state == Deployment::Program::State::ended; });
+  deployment.pass(1s);
+  Deployment::Program& second = deployment.start(some_number(dice), Deployment::Access::writes, 1s);
+  deployment.expect_success(second, OperationKind::get, key, "dead-holder");
 }
 
 }  // namespace
@@ -134,6 +150,9 @@ void run_crowd(Deployment& deployment, Trouble trouble, Dice& dice) {
     deployment.agenda().after(dice.up_to(troubled), [&] { cause_trouble(deployment, trouble, dice); });
   deployment.pass(std::max(spread, troubled));
 
+  // Readers depend on a writer, and all others may have ended or been killed.
+  if (readers > 0) workers.emplace_back(deployment, plan, Deployment::Access::writes, dice, Worker::Style::at_once);
+
   // The search for the number of shards opens some too.
   constexpr int most_openings_in_a_row = 20;
   deployment.await(most_openings_in_a_row * (cluster.opening + 2s), "the programs to finish their work",
@@ -142,27 +161,40 @@ void run_crowd(Deployment& deployment, Trouble trouble, Dice& dice) {
 }
 
 void run_dead_holder(Deployment& deployment, Dice& dice) {
-  const std::uint32_t shard = some_closed_shard(deployment.scenario().cluster, dice);
+  const testing::ClusterConfig& cluster = deployment.scenario().cluster;
+  const std::uint32_t shard = some_closed_shard(cluster, dice);
   Deployment::Program& holder = deployment.start(some_number(dice));
   deployment.submit(holder, OperationKind::put, deployment.key_in(shard, "holder"), [](const auto&) {});
   deployment.pass(dice.up_to(700ms));
   if (dice.chance(0.3))
-    deployment.freeze(holder, 6s + dice.up_to(3s));  // one that returns earlier takes its turn first
+    deployment.freeze(holder, 20s + dice.up_to(3s));  // one that returns earlier takes its turn first
   else
     deployment.kill(holder);
   if (dice.chance(0.4)) {
     deployment.restart_server(500ms);
     deployment.pass(500ms);
   }
-  deployment.pass(dice.up_to(500ms));
+  const std::string key = deployment.key_in(dice.chance(0.5) ? shard : some_closed_shard(cluster, dice), "next");
+  if (cluster.opening <= quick_opening && cluster.total_shards <= 32 && dice.chance(0.6)) {
+    deployment.pass(dice.up_to(8s));
+    expect_second_probe_to_work(deployment, key, dice);
+  } else {
+    deployment.pass(dice.up_to(500ms));
+    deployment.expect_success(deployment.start(some_number(dice)),
+                              dice.chance(0.6) ? OperationKind::put : OperationKind::get, key, "dead-holder");
+  }
+  deployment.finish();
+}
 
-  const bool writes = dice.chance(0.8);
-  Deployment::Program& next =
-      deployment.start(some_number(dice), writes ? Deployment::Access::writes : Deployment::Access::reads);
-  const std::string key =
-      deployment.key_in(dice.chance(0.5) ? shard : some_closed_shard(deployment.scenario().cluster, dice), "next");
-  deployment.expect_success(next, writes && dice.chance(0.6) ? OperationKind::put : OperationKind::get, key,
-                            "dead-holder");
+void run_short_timeouts(Deployment& deployment, Dice& dice) {
+  const Duration timeout = 100ms + 6 * deployment.scenario().latency;
+  Deployment::Program& service = deployment.start(some_number(dice), Deployment::Access::writes, timeout);
+  const std::string key = deployment.key_in(some_closed_shard(deployment.scenario().cluster, dice), "key");
+  for (int second = 0; second < 4; ++second) {
+    static_cast<void>(deployment.run(service, OperationKind::get, key));
+    deployment.pass(1s);
+  }
+  deployment.expect_success(service, OperationKind::get, key, "short-timeout");
   deployment.finish();
 }
 

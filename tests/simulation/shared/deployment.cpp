@@ -1,6 +1,7 @@
 #include "simulation/shared/deployment.hpp"
 
 #include <algorithm>
+#include <array>
 #include <memory>
 #include <utility>
 
@@ -16,7 +17,7 @@ using namespace std::chrono_literals;
 Deployment::Program::Program(Deployment& deployment, std::size_t its_index, Scenario its_scenario)
     : index(its_index),
       scenario(std::move(its_scenario)),
-      checks(deployment.guarantees_.add_client(scenario.may_write)),
+      checks(deployment.guarantees_.add_client(scenario.may_write, scenario.options.total_shards)),
       host(scenario, deployment.agenda_, deployment.trace_, deployment.servers_, checks, nullptr, index) {}
 
 Deployment::Deployment(Scenario scenario, Tracing tracing, Report& report)
@@ -28,16 +29,42 @@ Deployment::~Deployment() {
   report_.steps += agenda_.steps();
 }
 
+void Deployment::add_history(Dice& dice) {
+  // A seeded entry is in the store but not in the log, like one from before a restart.
+  for (std::uint32_t shard = 0; shard < std::min(scenario_.cluster.total_shards, 32U); ++shard) {
+    const std::string key = key_in(shard, "old-");
+    for (std::uint32_t write = 0; write < 3 * (shard + 1); ++write) servers_.seed(key, "old");
+  }
+  if (dice.chance(0.3)) return;
+  // Release 0.10.0 leaves guesses behind. A proven number is wrong if the data is from a server with another one.
+  const std::uint32_t former = std::max(some_wrong_number(), 2U);
+  const std::array<std::string, 4> fields{"max_shards=1;", "likely_max_shards=1;likely_in=0;",
+                                          fmt::format("shards={0};max_shards={0};", scenario_.cluster.total_shards),
+                                          fmt::format("shards={0};max_shards={0};", former)};
+  const std::size_t chosen = dice.below(fields.size());
+  if (chosen == 3) guarantees_.set_former_number(former);
+  trace_("the lock has the fields {}", fields.at(chosen));
+  servers_.seed(util::lock_key, "version=1;state=free;owner=4f2a;write=3;" + fields.at(chosen));
+}
+
+std::uint32_t Deployment::some_wrong_number() {
+  const std::uint32_t right = scenario_.cluster.total_shards;
+  const std::array<std::uint32_t, 4> wrong{1, right / 2, 2 * right, right == 1024 ? 4U : 1024U};
+  return wrong.at(dice_.below(wrong.size()));
+}
+
 // --- programs ---
 
-Deployment::Program& Deployment::start(Number number, Access access) {
+Deployment::Program& Deployment::start(Number number, Access access, std::optional<Duration> timeout) {
   Scenario own = scenario_;
-  if (number != Number::none) own.options.total_shards = own.cluster.total_shards;
-  own.options.pin_shards = number == Number::pinned;
+  if (number == Number::hint || number == Number::pinned) own.options.total_shards = own.cluster.total_shards;
+  if (number == Number::wrong_hint || number == Number::wrong_pin) own.options.total_shards = some_wrong_number();
+  own.options.pin_shards = number == Number::pinned || number == Number::wrong_pin;
+  own.options.timeout = timeout.value_or(own.options.timeout);
   own.may_write = access == Access::writes;
-  constexpr const char* numbers[] = {"no number", "a hint", "a pinned number"};
-  trace_("client {} starts with {}{}", programs_.size(), numbers[static_cast<std::size_t>(number)],
-         own.may_write ? "" : ", and may not write");
+  trace_("client {} starts with the {} {} and a timeout of {}{}", programs_.size(),
+         own.options.pin_shards ? "pinned number" : "hint", own.options.total_shards.value_or(0),
+         util::to_text(own.options.timeout), own.may_write ? "" : ", and may not write");
   return programs_.emplace_back(*this, programs_.size(), std::move(own));
 }
 
@@ -57,7 +84,7 @@ void Deployment::submit(Program& program, OperationKind kind, const std::string&
     core::Callback callback = PutCallback{on_result};
     if (kind == OperationKind::get) callback = GetCallback{on_result};
     if (kind == OperationKind::update) callback = UpdateCallback{on_result};
-    program.host.submit(outcome->operation, std::to_string(outcome->operation), scenario_.options.timeout,
+    program.host.submit(outcome->operation, std::to_string(outcome->operation), program.scenario.options.timeout,
                         std::move(callback), increment);
   });
 }
@@ -86,14 +113,17 @@ void Deployment::tell(const Program& program, const Outcome& outcome, const Then
   then(outcome);
 }
 
+Deployment::Outcome Deployment::run(Program& program, OperationKind kind, const std::string& key) {
+  std::optional<Outcome> told;
+  submit(program, kind, key, [&](const Outcome& outcome) { told = outcome; });
+  await(2 * scenario_.options.timeout, "a callback", [&] { return told.has_value(); });
+  return *told;
+}
+
 void Deployment::expect_success(Program& program, OperationKind kind, const std::string& key, const char* check) {
-  bool has_ended = false;
-  submit(program, kind, key, [&](const Outcome& outcome) {
-    has_ended = true;
-    if (outcome.error)
-      guarantees_.fail(check, fmt::format("client {} fails: {}", program.index, outcome.error->describe()));
-  });
-  await(2 * scenario_.options.timeout, "a callback", [&] { return has_ended; });
+  if (const std::optional<Error> error = run(program, kind, key).error)
+    throw Violation{Violation::Kind::guarantee, check,
+                    fmt::format("client {} fails: {}", program.index, error->describe())};
 }
 
 void Deployment::close(Program& program) {

@@ -18,7 +18,7 @@ namespace norikv::simulation {
 class Deployment {
  public:
   /// What a program is told about the number of shards.
-  enum class Number : std::uint8_t { none, hint, pinned };
+  enum class Number : std::uint8_t { none, hint, pinned, wrong_hint, wrong_pin };
   enum class Access : bool { reads, writes };
 
   struct Program {
@@ -46,12 +46,18 @@ class Deployment {
   Deployment& operator=(const Deployment&) = delete;
   ~Deployment();
 
-  Program& start(Number number, Access access = Access::writes);
+  /// Gives the server a past: another offset in each shard, and perhaps a lock. Call it before any program starts.
+  void add_history(Dice& dice);
+
+  /// `timeout` replaces the default one.
+  Program& start(Number number, Access access = Access::writes, std::optional<Duration> timeout = {});
   /// An update adds 1 to a plain number. Nothing happens if the program has ended.
   void submit(Program& program, OperationKind kind, const std::string& key, Then then);
   void put_many(Program& program, const std::vector<std::string>& keys, Then then);
   /// Runs one operation to its end, and fails the check unless it succeeds.
   void expect_success(Program& program, OperationKind kind, const std::string& key, const char* check);
+  /// Runs one operation to its end.
+  [[nodiscard]] Outcome run(Program& program, OperationKind kind, const std::string& key);
   /// Closes the client. The program ends as soon as that is done.
   void close(Program& program);
 
@@ -78,6 +84,7 @@ class Deployment {
   [[nodiscard]] std::deque<Program>& programs() { return programs_; }
 
  private:
+  [[nodiscard]] std::uint32_t some_wrong_number();
   bool advance(TimePoint end);
   void tell(const Program& program, const Outcome& outcome, const Then& then);
   void end(Program& program);
@@ -85,6 +92,7 @@ class Deployment {
 
   const Scenario scenario_;
   Report& report_;
+  Dice dice_{scenario_.seed, 3001};
   Agenda agenda_;
   Trace trace_;
   Servers servers_{scenario_, agenda_, trace_};

@@ -11,9 +11,14 @@ namespace norikv::simulation {
 /// The longest opening with which operations must succeed within the default timeout although they take turns.
 inline constexpr Duration quick_opening = std::chrono::milliseconds{200};
 
-[[nodiscard]] inline Deployment::Number some_number(Dice& dice) {
+[[nodiscard]] inline Deployment::Number some_right_number(Dice& dice) {
   if (dice.chance(0.6)) return Deployment::Number::none;
   return dice.chance(0.6) ? Deployment::Number::hint : Deployment::Number::pinned;
+}
+
+[[nodiscard]] inline Deployment::Number some_number(Dice& dice) {
+  if (dice.chance(0.8)) return some_right_number(dice);
+  return dice.chance(0.5) ? Deployment::Number::wrong_hint : Deployment::Number::wrong_pin;
 }
 
 [[nodiscard]] inline std::uint32_t some_closed_shard(const testing::ClusterConfig& cluster, Dice& dice) {
@@ -26,6 +31,8 @@ enum class Trouble : std::uint8_t { none, restarts, failing_clients };
 void run_crowd(Deployment& deployment, Trouble trouble, Dice& dice);
 /// A new program finds the lock taken by one that is dead or frozen.
 void run_dead_holder(Deployment& deployment, Dice& dice);
+/// A service whose timeout is too short for an opening reads one key each second.
+void run_short_timeouts(Deployment& deployment, Dice& dice);
 
 // costs.cpp
 /// One program, compared with the same one in `reference`, where it has no lock.

@@ -11,9 +11,18 @@ namespace {
 
 using namespace std::chrono_literals;
 
-enum class Situation : std::uint8_t { first_start, restarts, failing_clients, dead_holder, lone, open_server, counter };
+enum class Situation : std::uint8_t {
+  first_start,
+  restarts,
+  failing_clients,
+  dead_holder,
+  short_timeouts,
+  lone,
+  open_server,
+  counter,
+};
 constexpr std::array situation_names{"a first start",  "restarts",       "failing clients", "a dead holder",
-                                     "a lone program", "an open server", "a counter"};
+                                     "short timeouts", "a lone program", "an open server",  "a counter"};
 
 Duration draw_opening(Situation situation, Dice& dice) {
   constexpr Duration shortest = 50ms;
@@ -26,12 +35,12 @@ Duration draw_opening(Situation situation, Dice& dice) {
 }
 
 Scenario draw_shared(std::uint64_t seed, Situation situation, Dice& dice) {
-  constexpr std::array<std::uint32_t, 3> numbers{4, 16, 1024};
+  constexpr std::array<std::uint32_t, 5> numbers{4, 7, 16, 32, 1024};
   Scenario scenario;
   scenario.seed = seed;
   scenario.options.nodes = {address_of_node(0)};
   testing::ClusterConfig& cluster = scenario.cluster;
-  cluster.total_shards = numbers.at(dice.below(situation == Situation::open_server ? 2 : 3));
+  cluster.total_shards = numbers.at(dice.below(situation == Situation::open_server ? 4 : 5));
   cluster.commit_delay = true;
   cluster.election = 150ms + dice.up_to(250ms);
   cluster.opening = draw_opening(situation, dice);
@@ -54,6 +63,8 @@ void run_shared(std::uint64_t seed, Tracing tracing, core::OwnKeys own_keys, Rep
                                 scenario.cluster.total_shards, util::to_text(scenario.cluster.opening),
                                 util::to_text(scenario.latency), util::to_text(scenario.jitter));
   Deployment deployment{scenario, tracing, report};
+  if (situation != Situation::lone && situation != Situation::open_server && dice.chance(0.5))
+    deployment.add_history(dice);
   switch (situation) {
     case Situation::first_start:
       return run_crowd(deployment, Trouble::none, dice);
@@ -63,6 +74,8 @@ void run_shared(std::uint64_t seed, Tracing tracing, core::OwnKeys own_keys, Rep
       return run_crowd(deployment, Trouble::failing_clients, dice);
     case Situation::dead_holder:
       return run_dead_holder(deployment, dice);
+    case Situation::short_timeouts:
+      return run_short_timeouts(deployment, dice);
     case Situation::open_server:
       return run_open_server(deployment, dice);
     case Situation::counter:
