@@ -3,7 +3,7 @@
 # A program needs a glibc at least as new as that of the system where it was built, so this is the newest stable Debian.
 FROM debian:trixie-slim
 RUN apt-get update && apt-get install -y --no-install-recommends haproxy && rm -rf /var/lib/apt/lists/* \
-  && useradd --uid 1000 norikv && install -d -o norikv -g norikv /var/lib/norikv
+  && useradd --uid 1000 norikv && install -d -m 700 -o norikv -g norikv /var/lib/norikv
 COPY norikv-server norikv norikv-start /usr/local/bin/
 USER 1000:1000
 # Without a shell in between, the script is the process that receives the stop signal.

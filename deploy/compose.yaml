@@ -14,7 +14,7 @@ services:
     volumes:
       - data:/var/lib/norikv
     restart: unless-stopped
-    stop_grace_period: 60s  # 20 s, and 10 s for each shard
+    stop_grace_period: 340s  # 20 s, and 10 s for each of up to 32 shards
     healthcheck:  # the port is open only while all shards are
       test: [CMD, bash, -c, ": </dev/tcp/127.0.0.1/7447"]
       interval: 2s

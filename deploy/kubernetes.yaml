@@ -26,7 +26,7 @@ spec:
       labels:
         app: norikv
     spec:
-      terminationGracePeriodSeconds: 60  # 20 s, and 10 s for each shard
+      terminationGracePeriodSeconds: 340  # 20 s, and 10 s for each of up to 32 shards
       automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true

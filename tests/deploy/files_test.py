@@ -54,7 +54,7 @@ class Files(unittest.TestCase):
             self.check([tools / "kubernetes-validate", "--strict"], "kubernetes.yaml", (DEPLOY / "kubernetes.yaml").read_text(), key)
 
     def test_settings(self):
-        """each file sets only variables that the script reads, and allows the server its time to stop"""
+        """each file sets only variables that the script reads, and allows a server with 32 shards its time to stop"""
         known = set(re.findall(r"\$\{(NORIKV_\w+):-", (DEPLOY / "norikv-start").read_text()))
         for name, stop_time in [("norikv.service", "TimeoutStopSec"), ("compose.yaml", "stop_grace_period"),
                                 ("kubernetes.yaml", "terminationGracePeriodSeconds")]:
@@ -63,13 +63,23 @@ class Files(unittest.TestCase):
                 self.assertLessEqual(set(re.findall(r"NORIKV_\w+", text)), known)
                 self.assertIn("NORIKV_LISTEN", text)
                 shards, seconds = (int(re.search(rf"{key}\D+(\d+)", text)[1]) for key in ("NORIKV_SHARDS", stop_time))
-                self.assertGreaterEqual(seconds, 20 + 10 * shards)
+                self.assertGreaterEqual(seconds, 20 + 10 * max(shards, 32))
 
     def test_start_limit(self) -> None:
         """the slowest failing starts reach the unit's start limit"""
         unit = {key: int(value) for key, value in re.findall(r"^(\w+)=(\d+)$", (DEPLOY / "norikv.service").read_text(), re.MULTILINE)}
         slowest = unit["TimeoutStartSec"] + unit["TimeoutStopSec"] + unit["RestartSec"]
         self.assertGreater(unit["StartLimitIntervalSec"], unit["StartLimitBurst"] * slowest)
+
+    def test_no_restart_after_refusal(self) -> None:
+        """systemd does not restart the script after a refusal"""
+        status = re.search(r"^refuse\(\) .* exit (\d+)", (DEPLOY / "norikv-start").read_text(), re.MULTILINE)[1]
+        self.assertIn(f"\nRestartPreventExitStatus={status}\n", (DEPLOY / "norikv.service").read_text())
+
+    def test_private_folder(self) -> None:
+        """the unit and the image make a data folder that only the script's user can enter"""
+        self.assertIn("\nStateDirectoryMode=0700\n", (DEPLOY / "norikv.service").read_text())
+        self.assertRegex((DEPLOY / "Dockerfile").read_text(), r"install -d -m 700 .*/var/lib/norikv")
 
     def test_pod(self) -> None:
         """the pod requests resources, and a service mesh takes its port for plain TCP"""

@@ -5,9 +5,10 @@ import pty
 import re
 import resource
 import signal
+import unittest
 from pathlib import Path
 
-from start_script import WithStandIns, hard_limit
+from start_script import REFUSED, WithStandIns, hard_limit, write
 
 from programs import listens, main, wait_until
 
@@ -39,12 +40,14 @@ class Output(WithStandIns):
         """a shard that was not saved makes the stop unclean, and this run and the next advise a reload"""
         for line in ("WARN Failed to shutdown shard 2", "ERROR Failed to apply entry: No space left on device (os error 28)"):
             (self.folder / "last-words").write_text(line)
-            self.start()
+            self.start(NORIKV_DAMAGED_DATA="discard")
+            self.shard(0, write(b"key"))
             self.stop(1)
-            self.assertRegex(self.script.log(), "WARNING: the server failed to save.*Reload the data")
-            self.assertNotIn("stopped cleanly", self.script.log())
-        self.assertIn("keys may be missing already", self.script.log())
-        self.assertRegex(self.script.log(), "WARNING: the last run.*verify can't detect.*Reload the data")
+            log = self.script.log()
+            self.assertRegex(log, "WARNING: the server failed to save.*\n.*Reload the data")
+            self.assertNotIn("stopped cleanly", log)
+            self.refused("did not stop cleanly.*verify can't detect.*Reload the data", status=REFUSED)
+        self.assertIn("keys may be missing already", log)
 
 
 class Proxy(WithStandIns):
@@ -90,48 +93,80 @@ class Proxy(WithStandIns):
                 self.assertEqual("single quotes" in self.script.log(), warns)
                 self.assertNotIn("secret", self.script.log())
 
+    def test_placeholder_token(self) -> None:
+        """the token of the manual is refused, also in a folder of files, unless it stands in a comment"""
+        (self.folder / "conf.d").mkdir()
+        for path in (self.folder / "own.cfg", self.folder / "conf.d"):
+            file = path / "token.cfg" if path.is_dir() else path
+            file.write_text("acl known hdr(a) 'Bearer a#b' 'Bearer REPLACE-WITH-A-SECRET' # change it\n")
+            self.refused("replace the published token", status=REFUSED, NORIKV_PROXY_CONFIG=path)
+        self.start(NORIKV_PROXY_CONFIG=self.config("# REPLACE-WITH-A-SECRET\nacl known hdr(a) 'Bearer ab' # was REPLACE-WITH-A-SECRET\n"))
+
+
+class Privacy(WithStandIns):
+    def mode(self, name: str) -> int:
+        return (self.script.data / name).stat().st_mode & 0o777
+
+    def test_new_data(self) -> None:
+        """only the script's user can enter a new data folder, and the folders that the server makes"""
+        self.start("sh", "-c", 'umask 022; exec "$0"')
+        self.assertEqual([self.mode("."), self.mode("lsm")], [0o700, 0o700])
+
+    def test_existing_data(self) -> None:
+        """existing values are closed to other users, and the folder around them keeps its mode"""
+        for name in (".", "lsm", "raft"):
+            (self.script.data / name).mkdir()
+            (self.script.data / name).chmod(0o775)
+        self.start()
+        self.assertEqual([self.mode("."), self.mode("lsm"), self.mode("raft")], [0o775, 0o700, 0o700])
+
+    @unittest.skipUnless(os.geteuid() == 0, "only root can give a folder to another user")
+    def test_foreign_folder(self) -> None:
+        """a folder of another user starts, with a warning only if the values in it can't be closed to others"""
+        without_privileges = ["setpriv", "--bounding-set=-fowner,-dac_override"]
+        self.script.data.mkdir()
+        for folder, warns in [(self.script.data, False), (self.script.data / "lsm", True)]:
+            os.chown(folder, 65534, 65534)
+            folder.chmod(0o777)
+            self.start(*without_privileges)
+            self.assertEqual("other users may be able to read" in self.script.log(), warns)
+            self.assertEqual(self.mode("lsm"), 0o777 if warns else 0o700)
+            self.stop()
+
 
 class Data(WithStandIns):
-    def shard(self, number: int, writes: bytes = b"") -> Path:
-        """Makes a shard's log of writes, as the server would."""
-        log = self.script.data / "lsm" / f"shard-{number}" / "wal" / "000000.wal"
-        log.parent.mkdir(parents=True, exist_ok=True)
-        log.write_bytes(writes.ljust(1000, b"\0"))
-        return log
-
     def record(self, shards: int) -> None:
         (self.script.data / "server.yaml").write_text(f"cluster:\n  total_shards: {shards}\n")
 
     def test_disproved_number(self) -> None:
         """too few shards for the folders of another server are refused, and not recorded"""
-        self.shard(2, b"key")
+        self.shard(2, write(b"key"))
         self.shard(10)
-        self.refused("at least 11 shards", NORIKV_SHARDS=10)
+        self.refused("at least 11 shards", status=REFUSED, NORIKV_SHARDS=10)
         self.assertEqual(sorted(os.listdir(self.script.data)), ["lock", "lsm"])
 
     def test_wrong_guess(self) -> None:
-        """a number that can't be checked causes a warning, and can be corrected until something but the lock is written"""
-        self.shard(0, b"key")
+        """a number that can't be checked causes a warning, and can be corrected until a key of the user is written"""
+        self.shard(0, write(b"key"))
         self.shard(1)
         self.start()
         self.assertRegex(self.script.log(), "WARNING.*2 or more shards.*can't check")
-        self.shard(3)
-        lock = b"\x1a\x2e\0norikv-client/lock/1423588version=1;state=free;owner=ab;write=3;max_shards=4;"
-        self.shard(0, b"key" + lock + b"\n\0\xff1" + lock + b"a=\0\0")  # Checksums can have any bytes.
+        self.shard(3, write(b"norikv-client/offset/1/2"))
+        self.shard(0, write(b"key") + 2 * write(b"norikv-client/lock/1423588", b"version=1;state=free;new-field=?;"))
         self.stop()
-        self.refused("at least 2 shards", NORIKV_SHARDS=1)
+        self.refused("at least 2 shards", status=REFUSED, NORIKV_SHARDS=1)
         self.start(NORIKV_SHARDS=2)
-        self.shard(1, b"new key")
+        self.shard(1, write(b"new key"))
         self.stop()
-        self.refused("total_shards: 2")
+        self.refused("total_shards: 2", status=REFUSED)
         self.start(NORIKV_SHARDS=2)
         self.assertNotIn("WARNING", self.script.log())
 
     def test_wrong_record(self) -> None:
         """a recorded number that the data disproves is refused, and the right one is accepted"""
-        self.shard(3, b"key")
+        self.shard(3, write(b"key"))
         self.record(2)
-        self.refused("at least 4 shards", NORIKV_SHARDS=2)
+        self.refused("at least 4 shards", status=REFUSED, NORIKV_SHARDS=2)
         self.start()
 
     def test_open_files(self) -> None:
@@ -152,7 +187,7 @@ class Data(WithStandIns):
         """shards that are on the disk need no free space, and a folder of 0.5.0 starts without a warning"""
         self.report_free_space(0)
         for number in range(3):
-            self.shard(number, b"key")
+            self.shard(number, write(b"key"))
         self.record(4)
         self.refused("needs 256 MiB")
         self.shard(3)

@@ -7,13 +7,13 @@ import socket
 import time
 import unittest
 
-from start_script import WithStandIns
+from start_script import REFUSED, WithStandIns, write
 
 from programs import endpoint, listens, main, wait_until
 
 PROXY_STOPS = ["proxy gets SIGTERM", "proxy ends"]
 SERVER_STOPS = ["server gets SIGINT", "server ends"]
-WARNING = r"WARNING: .*50 ms.*earlier values.*norikv verify"
+DAMAGE = r"50 ms.*earlier values.*norikv verify"
 
 
 class Script(WithStandIns):
@@ -60,11 +60,12 @@ class Script(WithStandIns):
     def test_server_dies(self):
         """if the server dies the proxy is stopped, and this run and the next say what that means for the data"""
         self.start()
+        self.shard(0, write(b"key"))
         os.kill(self.script.child("server.yaml"), signal.SIGKILL)
         self.assertEqual((self.script.wait(), self.events()), (1, PROXY_STOPS))
-        self.assertRegex(self.script.log(), WARNING)
-        self.start()
-        self.assertRegex(self.script.log(), WARNING)
+        self.assertRegex(self.script.log(), "WARNING: .*" + DAMAGE)
+        (self.folder / "events").write_text("")
+        self.refused(DAMAGE, status=REFUSED)
 
     def test_server_dies_at_stop(self) -> None:
         """a server that dies just as the script gets its signal has not stopped cleanly; with `wait -n` the script can hang"""
@@ -124,16 +125,17 @@ class Script(WithStandIns):
 
     def test_settings(self):
         """wrong settings start nothing, and the message names them"""
-        self.refused("set NORIKV_LISTEN", NORIKV_LISTEN="")
-        self.refused("set NORIKV_LISTEN", NORIKV_LISTEN="7447")
-        self.refused("set NORIKV_SHARDS", NORIKV_SHARDS="0")
+        self.refused("set NORIKV_LISTEN", status=REFUSED, NORIKV_LISTEN="")
+        self.refused("set NORIKV_LISTEN", status=REFUSED, NORIKV_LISTEN="7447")
+        self.refused("set NORIKV_SHARDS", status=REFUSED, NORIKV_SHARDS="0")
         self.refused("no-server is missing", NORIKV_SERVER=self.folder / "no-server")
-        self.refused("must differ", NORIKV_LISTEN=self.script.private_address)
-        self.refused("must differ", NORIKV_PRIVATE_PORT=endpoint(self.script.http_address)[1])
-        self.refused("set NORIKV_LISTEN", NORIKV_LISTEN="127.0.0.1:65536")
-        self.refused("set NORIKV_PRIVATE_PORT", NORIKV_PRIVATE_PORT="grpc")
-        self.refused("set NORIKV_PRIVATE_HTTP_PORT", NORIKV_PRIVATE_HTTP_PORT="8080x")
-        self.refused("line break", NORIKV_DATA_DIR=self.folder / "two\nlines")
+        self.refused("must differ", status=REFUSED, NORIKV_LISTEN=self.script.private_address)
+        self.refused("must differ", status=REFUSED, NORIKV_PRIVATE_PORT=endpoint(self.script.http_address)[1])
+        self.refused("set NORIKV_LISTEN", status=REFUSED, NORIKV_LISTEN="127.0.0.1:65536")
+        self.refused("set NORIKV_PRIVATE_PORT", status=REFUSED, NORIKV_PRIVATE_PORT="grpc")
+        self.refused("set NORIKV_PRIVATE_HTTP_PORT", status=REFUSED, NORIKV_PRIVATE_HTTP_PORT="8080x")
+        self.refused("line break", status=REFUSED, NORIKV_DATA_DIR=self.folder / "two\nlines")
+        self.refused("set NORIKV_DAMAGED_DATA", status=REFUSED, NORIKV_DAMAGED_DATA="yes")
         (self.folder / "fail-check").touch()
         self.refused("HAProxy refuses")
 
@@ -151,7 +153,7 @@ class Script(WithStandIns):
         first.terminate()
         first.wait(60)
         (self.folder / "events").write_text("")
-        self.refused("total_shards: 4; with NORIKV_SHARDS=8", NORIKV_SHARDS=8)
+        self.refused("total_shards: 4; with NORIKV_SHARDS=8", status=REFUSED, NORIKV_SHARDS=8)
 
 
 if __name__ == "__main__":

@@ -11,6 +11,19 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "real"))
 from programs import PATIENCE, ROOT, Case, environment, listens, wait_until  # noqa: E402
 from proxies import reserved_address  # noqa: E402
 
+REFUSED = 78  # the exit code that tells systemd not to try again
+REPLAY_LIMIT = 73_819_750  # the most that a shard replays without harm; a write counts as its key, its value and 64 bytes
+
+
+def number(value: int) -> bytes:
+    return bytes([value]) if value < 128 else bytes([value & 127 | 128]) + number(value >> 7)
+
+
+def write(key: bytes, value: bytes = b"value", ttl_ms: int = 0) -> bytes:
+    """A put, as the server records it in its log. The script ignores the checksum, which can have any bytes."""
+    flags = b"\2" + number(ttl_ms) if ttl_ms else b"\0"
+    return number(len(key)) + number(len(value)) + flags + key + value + b"\n\0\xff\0"
+
 
 def hard_limit(files: int) -> list[str]:
     """A wrapper that sets a limit of open files which not even root can raise."""
@@ -88,6 +101,13 @@ class WithStandIns(Case):
         (self.folder / "df").write_text(f"#!/bin/sh\necho 20000000 {kibibytes}\n")
         (self.folder / "df").chmod(0o755)
 
+    def shard(self, number: int, writes: bytes = b"") -> Path:
+        """Makes a shard's log of writes, as the server would. `writes` must begin with those that it already has."""
+        log = self.script.data / "lsm" / f"shard-{number}" / "wal" / "000000.wal"
+        log.parent.mkdir(parents=True, exist_ok=True)
+        log.with_suffix(".new").write_bytes(writes + bytes(1000))
+        return log.with_suffix(".new").replace(log)
+
     def events(self):
         return (self.folder / "events").read_text().splitlines()
 
@@ -99,9 +119,10 @@ class WithStandIns(Case):
         wait_until(lambda: listens(self.script.private_address), "the server listens")
         (self.folder / "events").write_text("")
 
-    def refused(self, reason, *wrapper: str, **variables):
+    def refused(self, reason, *wrapper: str, status: int = 1, **variables):
         self.script.launch(*wrapper, **variables)
-        self.assertEqual(self.script.wait(), 1)
+        wait_until(lambda: self.script.process.poll() is not None or self.events(), "the script ends or starts the server")
+        self.assertEqual(self.script.process.poll(), status, self.script.log())
         self.assertRegex(self.script.log(), reason)
         self.assertEqual(self.events(), [])
 
