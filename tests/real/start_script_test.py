@@ -4,6 +4,7 @@ NORIKV_TEST_ROUNDS (1) is the number of restarts of each kind. Each round has ne
 """
 
 import contextlib
+import json
 import os
 import re
 import resource
@@ -16,14 +17,16 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from ledger import unique
-from programs import KEY_OF_SHARD_1, NORIKV, PATIENCE, ROOT, Case, client, documented, endpoint, listens, main, real_server, wait_until
+from programs import (KEY_OF_SHARD_1, NORIKV, PATIENCE, ROOT, Case, client, documented, endpoint, environment, listens, main,
+                      real_server, wait_until)
 from proxies import TOKEN, certify
 
 sys.path.insert(0, str(ROOT / "tests" / "deploy"))
-from start_script import StartScript, hard_limit  # noqa: E402
+from start_script import REFUSED, REPLAY_LIMIT, StartScript, hard_limit  # noqa: E402
 
 ROUNDS = int(os.environ.get("NORIKV_TEST_ROUNDS", "1"))
 ONCE_EACH = {1: 1, 2: 1, 3: 1}
+NOT_FOUND, OTHER_ERROR = 1, 4  # exit codes of the command
 UNSYNCED = 0.05  # seconds; the server may lose its last writes in a kill
 
 
@@ -64,7 +67,7 @@ def openings(log):
     return {int(shard): shards.count(shard) for shard in shards}
 
 
-class Deployment(Case):
+class WithScript(Case):
     def setUp(self):
         if not os.environ.get("NORIKV_SERVER"):
             self.skipTest("NORIKV_SERVER is not set")
@@ -87,6 +90,14 @@ class Deployment(Case):
         self.assertFalse(listens(script.address))
         return now
 
+    def refused(self, script: StartScript, reason: str, status: int = REFUSED, **variables) -> None:
+        script.launch(**variables)
+        wait_until(lambda: script.process.poll() is not None or listens(script.private_address), "the script ends or starts the server")
+        self.assertEqual(script.process.poll(), status, script.log())
+        self.assertIn(reason, script.log())
+
+
+class Deployment(WithScript):
     def restart_under_load(self, stop):
         with self.script() as script:
             script.launch()
@@ -95,14 +106,14 @@ class Deployment(Case):
                 opened = [openings(script.log())]
                 killed = stop(script)
                 restarted = time.monotonic()
-                script.start()
+                script.start(NORIKV_DAMAGED_DATA="serve" if killed else "refuse")
                 services.await_successes()
             opened.append(openings(script.log()))
             # A shard that was opened twice writes to a deleted file, which shows only after another kill.
             missing = set(services.missing(script))
             time.sleep(2 * UNSYNCED)
             self.kill(script)
-            script.start()
+            script.start(NORIKV_DAMAGED_DATA="serve")
             missing.update(services.missing(script))
             self.kill(script)  # faster than a clean stop
         excused = {key for key in missing if killed and killed - UNSYNCED <= services.confirmed[key] < restarted}
@@ -200,11 +211,6 @@ class Deployment(Case):
 
     def test_adopted_data(self) -> None:
         """the folder of another server is refused while that runs, and a wrong guess can be corrected until a write"""
-        def refused(shards: int, reason: str) -> None:
-            script.launch(NORIKV_SHARDS=shards)
-            self.assertEqual(script.wait(), 1)
-            self.assertIn(reason, script.log())
-
         script = self.use(self.script(shards=2))
         config = script.folder / "own.yaml"
         config.write_text(f'{{node_id: node0, data_dir: "{script.data}", rpc_addr: "{script.address}", '
@@ -213,10 +219,10 @@ class Deployment(Case):
             try:
                 with client(script, seconds=PATIENCE) as writer:
                     self.expect(writer.call("put", KEY_OF_SHARD_1, "kept"), "ok")
-                refused(2, f"process {server.pid} has its files open")
+                self.refused(script, f"process {server.pid} has its files open", status=1)
             finally:
                 server.send_signal(signal.SIGINT)
-        refused(1, "at least 2 shards")
+        self.refused(script, "at least 2 shards", NORIKV_SHARDS=1)
         script.start(NORIKV_SHARDS=3)
         self.assertIn("can't check", script.log())
         self.assertEqual(script.stop(), 0)
@@ -224,20 +230,83 @@ class Deployment(Case):
         self.assertEqual(self.use(client(script)).call("get", KEY_OF_SHARD_1), ("ok", "kept"))
         self.put(script)
         self.assertEqual(script.stop(), 0)
-        refused(3, "total_shards: 2")
+        self.refused(script, "total_shards: 2", NORIKV_SHARDS=3)
 
     def test_tls(self):
         """with the TLS configuration of the manual only a client with certificate and token is served"""
         script = self.use(self.script(shards=2))
         certify(script.folder, "server", "ca")
         certify(script.folder, "client", "clients-ca")
-        (script.folder / "tls.cfg").write_text(documented("haproxy", [("/etc/norikv", script.folder)]))
+        (script.folder / "tls.cfg").write_text(documented("haproxy", [("/etc/norikv", script.folder), (TOKEN, "secret")]))
         script.start(NORIKV_PROXY_CONFIG=script.folder / "tls.cfg")
         tls = {"ca": script.folder / "ca.pem", "certificate": script.folder / "client.pem", "key": script.folder / "client.pem.key"}
-        self.expect(self.use(client(script, **tls, token=TOKEN)).call("put", "key", "value"), "ok")
+        self.expect(self.use(client(script, **tls, token="secret")).call("put", "key", "value"), "ok")
         self.expect(self.use(client(script, **tls, token="wrong")).call("get", "key"), "failed", "^unauthenticated")
         self.expect(self.use(client(script, seconds=2)).call("get", "key"), "failed", "TLS")
         self.terminate(script)
+
+
+class StoredData(WithScript):
+    def norikv(self, script: StartScript, *arguments: str, entries: dict[str, str] | None = None) -> int:
+        """Runs the command with `entries` as its input, and returns its exit code."""
+        lines = "".join(json.dumps({"key": key, "value": value}) + "\n" for key, value in (entries or {}).items())
+        url = f"norikv://{script.address}?transport=h2&shards={script.shards}&timeout=20s"
+        return subprocess.run([NORIKV, *arguments, "--url", url], input=lines, text=True, env=environment(),
+                              stdout=subprocess.DEVNULL, check=False).returncode
+
+    def load(self, script: StartScript, entries: dict[str, str]) -> None:
+        self.assertEqual(self.norikv(script, "import", "--format", "json", "-", entries=entries), 0)
+
+    def verify(self, script: StartScript, entries: dict[str, str]) -> None:
+        self.assertEqual(self.norikv(script, "verify", "--format", "json", "-", entries=entries), 0)
+
+    def test_folder_of_0_10_0(self) -> None:
+        """the data folder of release 0.10.0 is served with all its keys, and takes writes"""
+        # That release's script and command wrote the archive: an import, a clean restart, a put, a del and a clean stop.
+        stored = {f"key-{number}": "v" * number**2 for number in range(100) if number != 2} | {"key-1": "changed"}
+        script = self.use(self.script(shards=2))
+        script.data.mkdir()
+        subprocess.run(["tar", "--no-same-owner", "-C", script.data, "-xf", ROOT / "tests" / "deploy" / "data-0.10.0.tar.xz"], check=True)
+        script.start()
+        self.verify(script, stored)
+        self.assertEqual(self.norikv(script, "get", "key-2"), NOT_FOUND)
+        self.load(script, {"key-2": "new"})
+        self.assertEqual((script.data / "lsm").stat().st_mode & 0o077, 0)
+        self.terminate(script)
+
+    def test_crash(self) -> None:
+        """a crash is refused once a key of the user is stored, and `discard` then gives an empty store that works"""
+        script = self.use(self.script(shards=1))
+        script.start()
+        self.load(script, {"norikv-client/offset/0/0": "own"})
+        self.kill(script)
+        script.start()
+        self.load(script, {"key": "value"})
+        self.kill(script)
+        self.refused(script, "did not stop cleanly")
+        script.start(NORIKV_DAMAGED_DATA="discard")
+        self.assertEqual(self.norikv(script, "get", "key"), NOT_FOUND)
+        self.load(script, {"key": "again"})
+
+    def test_limit(self) -> None:
+        """just below the limit a restarted shard works; just beyond it the script refuses, and the server would drop writes"""
+        one_percent = {f"key-{number}": "v" * (REPLAY_LIMIT // 1000 - len("key-0") - 64) for number in range(10)}
+        entries = {f"{percent}-{key}": value for percent in range(98) for key, value in one_percent.items()}
+        script = self.use(self.script(shards=1))
+        script.start()
+        self.load(script, entries)
+        wait_until(lambda: re.search(r"shard 0 has received 9\d %", script.log()), "the script warns")
+        self.assertEqual(script.stop(), 0)
+        script.start()
+        self.verify(script, entries)
+        for _ in range(2):
+            self.load(script, one_percent)
+        self.assertEqual(script.stop(), 0)
+        self.refused(script, "more writes than survive a restart")
+        script.start(NORIKV_DAMAGED_DATA="serve")
+        self.verify(script, entries | one_percent)
+        self.assertEqual(self.norikv(script, "put", "key", "value"), OTHER_ERROR)
+        self.assertIn("Critical system pressure", script.log())
 
 
 if __name__ == "__main__":
