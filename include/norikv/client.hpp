@@ -156,8 +156,9 @@ class Client {
   NORIKV_EXPORT Operation remove(std::string_view key, RemoveOptions options, RemoveCallback callback);
   NORIKV_EXPORT Operation remove(std::string_view key, RemoveCallback callback);
 
-  /// Stores any number of entries, each like an independent `put`, and calls back once. They are pipelined whatever the
-  /// client's default, at the rate that each shard completes them, within a quarter of `LimitOptions::operations`.
+  /// Stores any number of entries, each like an independent `put`, and calls back once. They are pipelined at the
+  /// rate that each shard completes them, within a quarter of `LimitOptions::operations`. Only a client with one write
+  /// in flight per shard and `Confirm::never` sends them one at a time.
   ///
   /// Order: the entries of a key keep their order; of those that wait only the last is sent, and they share its
   /// outcome. Among the writes of other calls an entry takes its place when it starts: to write after it, wait for the

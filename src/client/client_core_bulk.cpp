@@ -108,7 +108,6 @@ std::uint64_t ClientCore::put_many(EntrySource source, BulkOptions options, Bulk
   flow::BulkOrder order = order_of(PutOptions{.timeout = options.timeout,
                                               .ttl = options.ttl,
                                               .repeatable = options.repeatable,
-                                              .ordered_by_key = true,
                                               .unenforced = options.unenforced},
                                    1);
   refuse_with(order, client::check_ttl("BulkOptions::ttl", options.ttl, options.unenforced));
@@ -132,8 +131,7 @@ std::uint64_t ClientCore::remove_many(KeySource keys, BulkOptions options, BulkC
       });
     };
   }
-  flow::BulkOrder order =
-      order_of(RemoveOptions{.timeout = options.timeout, .repeatable = options.repeatable, .ordered_by_key = true}, 1);
+  flow::BulkOrder order = order_of(RemoveOptions{.timeout = options.timeout, .repeatable = options.repeatable}, 1);
   return write_many(std::move(order), std::move(source), std::move(options), std::move(callback));
 }
 

@@ -123,6 +123,7 @@ void Bulk::start(Job& job, Duration timeout, TimePoint now) {
   Item& item = static_cast<Item&>(job);
   core::Request request = order_.encode(item.entry, item.index);
   request.origin = core::Request::Origin::bulk;
+  request.ordered_by_key = context_.scheduler.overlaps_writes();
   context_.session.locate(request, now);
   item.has_uncertain_shard = context_.session.shard_knowledge().is_count_unknown();
   request.submitted = now;

@@ -14,7 +14,7 @@ Flow::Flow(const ClientOptions& options, core::Session& session, Admission& admi
       traffic_of_(std::move(traffic_of)),
       submitter_(options.writes, session, admission, clock_),
       waiters_(options.limits, session, admission, clock_),
-      scheduler_(options.limits, session, admission, waiters_),
+      scheduler_(options, session, admission, waiters_),
       bulks_(session, admission, scheduler_, submitter_, clock_) {}
 
 void Flow::cancel(std::uint64_t id, TimePoint now) {

@@ -26,15 +26,16 @@ bool has_spent_time_on_repetitions(const Job& job, const Error& error) {
 }  // namespace
 
 // Jobs use at most three quarters of the client, which leaves room for its other operations.
-Scheduler::Scheduler(const LimitOptions& limits, core::Session& session, Admission& admission, RoomWaiters& waiters)
+Scheduler::Scheduler(const ClientOptions& options, core::Session& session, Admission& admission, RoomWaiters& waiters)
     : capacity_(session.capacity()),
       clock_(session.stall_clock()),
       cluster_(session.cluster_state()),
       admission_(admission),
       waiters_(waiters),
-      max_running_bytes_(std::max<std::size_t>(limits.bytes / 4, 1)) {
-  total_of(Effect::read).max_running = std::max<std::size_t>(limits.operations / 2, 1);
-  total_of(Effect::write).max_running = std::max<std::size_t>(limits.operations / 4, 1);
+      max_running_bytes_(std::max<std::size_t>(options.limits.bytes / 4, 1)),
+      overlaps_writes_(options.writes.in_flight_per_shard != 1 || options.writes.confirm != Confirm::never) {
+  total_of(Effect::read).max_running = std::max<std::size_t>(options.limits.operations / 2, 1);
+  total_of(Effect::write).max_running = std::max<std::size_t>(options.limits.operations / 4, 1);
 }
 
 // --- 1. wait ---
@@ -108,6 +109,11 @@ Scheduler::Choice Scheduler::choice_for(Job& job) {
   demand.node = cluster_.leader_table().leader(demand.shard);
   // Keys spread evenly over the lanes, so any division of the jobs among the lanes' windows gives the right load.
   const std::optional<core::ShardRange> lanes = cluster_.leader_table().queueing_range();
+  if (demand.effect == Effect::write && !overlaps_writes_) {
+    // While the number of shards is unknown, any two keys may be in one shard.
+    if (total.running > 0 && (lanes || has_write_in_unknown_shard_)) return Choice::wait_for_others;
+    if (queue_of(job).running > 0) return Choice::wait_for_shard;
+  }
   demand.lane = lanes && demand.effect == Effect::write ? std::optional{demand.shard % lanes->least} : std::nullopt;
   if (std::ranges::find(full_links_, demand.node) != full_links_.end()) return Choice::wait_for_others;
   switch (capacity_.shortage(demand)) {
@@ -150,6 +156,7 @@ void Scheduler::start(ShardQueue& queue, Job& job, TimePoint now) {
     return job.source->expire(job, stall, now);
   }
   job.answers_before_ = answers_;
+  if (job.demand.effect == Effect::write) has_write_in_unknown_shard_ = job.demand.lane.has_value();
   occupy(queue, job, now);
   job.source->start(job, left, now);
 }

@@ -32,10 +32,13 @@ class Scheduler {
   /// The jobs that one `start_jobs` starts at most: as many as the default `callbacks_per_turn` completes.
   static constexpr std::size_t jobs_per_turn = 256;
 
-  Scheduler(const LimitOptions& limits, core::Session& session, Admission& admission, RoomWaiters& waiters);
+  Scheduler(const ClientOptions& options, core::Session& session, Admission& admission, RoomWaiters& waiters);
 
   // --- for sources ---
 
+  /// Whether the writes of jobs may overlap with other writes of their shard. They must not if the client has one write
+  /// in flight per shard and reads none back, because nothing would then notice a collision.
+  [[nodiscard]] bool overlaps_writes() const { return overlaps_writes_; }
   void add(Job& job, TimePoint now);
   /// Removes a waiting job.
   void withdraw(Job& job, TimePoint now);
@@ -129,6 +132,7 @@ class Scheduler {
   Admission& admission_;
   RoomWaiters& waiters_;
   const std::size_t max_running_bytes_;
+  const bool overlaps_writes_;
 
   util::Recycler memory_;
   std::pmr::unordered_map<std::uint64_t, ShardQueue> queues_{&memory_};  // those that have jobs, or are in the rotation
@@ -140,10 +144,11 @@ class Scheduler {
   // Jobs and the waiters of `when_room` take turns at a full client. This is how many waiters had been woken when the
   // jobs last got all the capacity that they wanted. If more have been woken since, it is the jobs' turn.
   std::uint64_t waiters_woken_ = 0;
-  bool has_slow_shard_ = false;           // at the last `check`, so that running jobs may not end soon
-  std::vector<std::int32_t> full_links_;  // during `start_jobs`
-  std::vector<ShardQueue*> passed_over_;  // during `start_jobs`
-  bool client_is_full_ = false;           // a job waits for `Admission`
+  bool has_slow_shard_ = false;              // at the last `check`, so that running jobs may not end soon
+  std::vector<std::int32_t> full_links_;     // during `start_jobs`
+  std::vector<ShardQueue*> passed_over_;     // during `start_jobs`
+  bool client_is_full_ = false;              // a job waits for `Admission`
+  bool has_write_in_unknown_shard_ = false;  // the latest write was started before the number of shards was known
   bool is_due_ = false;
 };
 

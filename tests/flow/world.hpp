@@ -40,6 +40,7 @@ using Outcome = std::shared_ptr<std::optional<BulkResult>>;
 inline ClientOptions one_node(std::uint32_t shards = 4) {
   ClientOptions options = test::nodes(1);
   options.total_shards = shards;
+  options.writes.in_flight_per_shard = WriteOptions{}.in_flight_per_shard;
   return options;
 }
 
@@ -139,7 +140,7 @@ class World : private test::Driver::Host {
 
  private:
   [[nodiscard]] std::uint32_t shard_of(const std::string& key) const {
-    return static_cast<std::uint32_t>(std::stoull(key) % *options.total_shards);
+    return static_cast<std::uint32_t>(std::stoull(key) % options.total_shards.value_or(session.total_shards()));
   }
   core::Request request(core::Effect effect, const KeyValue& entry, bool repeatable) {
     const bool writes = effect == core::Effect::write;

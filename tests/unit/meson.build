@@ -100,6 +100,7 @@ unit_test_files = files(
   '../flow/combiner_test.cpp',
   '../flow/disturbance_test.cpp',
   '../flow/scheduler_test.cpp',
+  '../flow/unconfirmed_bulk_test.cpp',
   # src/watch
   '../watch/link_test.cpp', '../watch/poller_test.cpp',
 )
