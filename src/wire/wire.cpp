@@ -67,6 +67,13 @@ bool has_only_expected_fields(const pb::GetResponse& message, std::string_view r
   });
 }
 
+bool ends_with_field(std::string_view message, std::string_view field) {
+  if (!message.ends_with(field)) return false;
+  // The bytes are a field of their own only if the message before them is complete.
+  message.remove_suffix(field.size());
+  return !any_field(message, [](std::uint32_t) { return false; });
+}
+
 Shard from_proto(pb::ShardInfo& info) {
   Shard shard{info.id(), {}};
   shard.replicas.reserve(static_cast<std::size_t>(info.replicas_size()));
@@ -155,10 +162,12 @@ std::string encode_idempotency_key(std::string_view text, Method method) {
 
 Stored stored_by(std::string_view put) {
   FieldReader reader(put);
-  static_cast<void>(reader.text(pb::PutRequest::kKeyFieldNumber));
+  const std::string_view key = reader.text(pb::PutRequest::kKeyFieldNumber).value_or(std::string_view{});
   const std::string_view value = reader.text(pb::PutRequest::kValueFieldNumber).value_or(std::string_view{});
-  return {value, reader.number(pb::PutRequest::kTtlMsFieldNumber).value_or(0)};
+  return {value, reader.number(pb::PutRequest::kTtlMsFieldNumber).value_or(0), key};
 }
+
+bool requires_absence(std::string_view put) { return ends_with_field(put, if_absent_field); }
 
 std::string encode_watch() { return {}; }
 
@@ -183,12 +192,7 @@ Decoded<Version> decode_remove(std::string_view reply) {
   return decode_written<pb::DeleteResponse>(reader, reply, "DeleteResponse");
 }
 
-bool says_it_keeps_writes(std::string_view reply) {
-  if (!reply.ends_with(keeps_writes_field)) return false;
-  // The bytes are a field of their own only if the reply before them is complete.
-  reply.remove_suffix(keeps_writes_field.size());
-  return !any_field(reply, [](std::uint32_t) { return false; });
-}
+bool says_it_keeps_writes(std::string_view reply) { return ends_with_field(reply, keeps_writes_field); }
 
 Decoded<std::optional<Entry>> decode_get(std::string reply) {
   if (std::optional<Entry> entry = plain_entry(reply)) return entry;

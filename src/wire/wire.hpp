@@ -80,10 +80,16 @@ struct ShardRequest {
 /// The field to append to an encoded put or remove to override its idempotency key (the last occurrence wins).
 [[nodiscard]] std::string encode_idempotency_key(std::string_view text, Method method);
 
-/// The value and TTL of an encoded put. `value` points into the request.
+/// Appended to a put, this says that its key must be missing. It is the field 1000 with the value 1, which is not part
+/// of the protocol: NoriKV 0.1.0 skips it, and only the test cluster checks it.
+inline constexpr std::string_view if_absent_field = "\xc0\x3e\x01";
+[[nodiscard]] bool requires_absence(std::string_view put);
+
+/// The value, TTL and key of an encoded put. The views point into the request.
 struct Stored {
   std::string_view value{};
   std::uint64_t ttl_ms = 0;
+  std::string_view key{};
 };
 [[nodiscard]] Stored stored_by(std::string_view put);
 

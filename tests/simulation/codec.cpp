@@ -85,6 +85,7 @@ std::optional<ServerRequest> decode_request(wire::Method method, std::string_vie
     request.write = {testing::WriteKind::put, put->key(), put->value(), {}, put->idempotency_key()};
     if (put->ttl_ms() > 0) request.write.ttl = std::chrono::milliseconds{put->ttl_ms()};
     if (put->has_if_match()) request.write.if_match = from_proto(put->if_match());
+    request.write.if_absent = wire::requires_absence(bytes);
   } else if (method == wire::Method::vector_get) {
     const auto get = parse<v1::VectorGetRequest>(bytes);
     if (!get) return std::nullopt;

@@ -20,7 +20,7 @@ namespace norikv::testing {
 /// Which server is imitated.
 enum class Profile : std::uint8_t {
   norikv,  ///< The real server 0.1.0 with all its quirks: lazy shards, lost overlapping writes, no hints.
-  /// An ideal cluster: one leader per shard, atomic compare-and-swap, replicated idempotency keys, hints. One running
+  /// An ideal cluster: one leader per shard, atomic conditions, replicated idempotency keys, hints. One running
   /// node is enough for a leader: quorums are not imitated. Its replies say that it keeps every write, so clients
   /// do not read their writes back.
   replicated,

@@ -44,6 +44,7 @@ struct Write {
   std::optional<Version> if_match{};
   std::shared_ptr<WriteFate> fate{};  ///< Null = not recorded.
   bool dropped = false;               ///< Its shard acknowledges it without storing it.
+  bool if_absent = false;             ///< See `wire::if_absent_field`. Only the profile `replicated` checks it.
 };
 
 enum class WriteId : std::uint64_t {};

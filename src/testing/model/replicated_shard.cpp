@@ -81,6 +81,10 @@ Answer<Version> ReplicatedShard::commit(Write& write, TimePoint at) {
     if (auto checked = check_condition(*write.if_match, store_.find(write.key, at)); !checked)
       return tl::unexpected(std::move(checked.error()));
   }
+  if (write.if_absent && !electing_) {
+    if (const Entry* const entry = store_.find(write.key, at))
+      return tl::unexpected(version_mismatch(Version{}, entry->version));
+  }
   const Version version = next_version();
   if (write.dropped) {
     ++lost_writes_;

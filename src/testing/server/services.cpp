@@ -119,6 +119,7 @@ void Services::put(const std::shared_ptr<Exchange>& call) {
   Write write{WriteKind::put, std::move(*request->mutable_key()), std::move(*request->mutable_value()),
               ttl(request->ttl_ms()), std::move(*request->mutable_idempotency_key())};
   if (request->has_if_match()) write.if_match = from_proto(request->if_match());
+  write.if_absent = wire::requires_absence(call->request());
   forget_on_end(*call, engine_.write(node_, call->deadline(), std::move(write), [this, call](Answer<Version> written) {
     if (!written) return call->answer(to_reply(written.error()));
     v1::PutResponse response;
