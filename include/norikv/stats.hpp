@@ -101,6 +101,10 @@ struct Stats {
   std::uint64_t replaced_writes_repeated = 0;
   /// Puts and removes that were found replaced, were not sent again, and have failed with `Error::maybe_applied`.
   std::uint64_t replaced_writes_given_up = 0;
+  /// Conditional writes that were found stored over another client's write.
+  std::uint64_t overwrites_detected = 0;
+  /// Part of `overwrites_detected`: the client has restored the other value, or has applied the update to it.
+  std::uint64_t overwrites_repaired = 0;
 };
 
 namespace detail {

@@ -241,6 +241,8 @@ napi_value to_js(napi_env env, const Stats& stats, const LatencyHistogram& queue
       .set("attempts", stats.attempts)
       .set("replacedWritesRepeated", stats.replaced_writes_repeated)
       .set("replacedWritesGivenUp", stats.replaced_writes_given_up)
+      .set("overwritesDetected", stats.overwrites_detected)
+      .set("overwritesRepaired", stats.overwrites_repaired)
       .set("pending", std::uint64_t{stats.operations})
       .set("reads", latency(env, stats.reads))
       .set("writes", latency(env, stats.writes))

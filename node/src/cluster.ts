@@ -98,6 +98,10 @@ export interface Stats {
   replacedWritesRepeated: number;
   /** Puts and removes that were found replaced, were not sent again, and have failed with `maybeApplied`. */
   replacedWritesGivenUp: number;
+  /** Conditional writes that were found stored over another program's write. */
+  overwritesDetected: number;
+  /** Those of `overwritesDetected` after which the client restored the other value, or applied the update to it. */
+  overwritesRepaired: number;
   /** Calls that have not ended. */
   pending: number;
   /** Those of `pending` that wait in the client's queue. */

@@ -20,7 +20,7 @@ struct Counters {
   } cluster;
   struct {
     util::Counter write_collisions, lanes_settling, confirmations, lost_writes_repeated, replaced_writes_repeated,
-        replaced_writes_given_up;
+        replaced_writes_given_up, overwrites_detected, overwrites_repaired;
   } writes;
 };
 

@@ -57,6 +57,10 @@ inline constexpr Duration read_stays_fresh = std::chrono::milliseconds{10};
 /// will overwrite. Half of the interval allows for a slow server as much as for a late timer.
 inline constexpr Duration recheck_delay = commit_interval / 2;
 
+/// The repair of an overwrite is sent within this time of the read-back, or never. So the key has settled when users
+/// read it after an unknown outcome (docs/write-safety.md).
+inline constexpr Duration repair_window = 2 * commit_interval;
+
 // --- lost writes ---
 
 /// Whether an acknowledgement is from NoriKV 0.1.0, which loses writes and commits at intervals. Observed: it always

@@ -19,7 +19,7 @@ namespace norikv::metrics {
 /// [any thread]
 class Clients {
  public:
-  static constexpr std::size_t counter_count = 17;
+  static constexpr std::size_t counter_count = 19;
 
   void add(const ClientStart& start);
   void remove(const ClientEnd& end);

@@ -410,8 +410,9 @@ std::string Script::level_of(const core::Call& call) {
   if (call.method == a_get) return parsed(v1::GetRequest());
   if (call.method == a_search) return parsed(v1::VectorSearchRequest());
   if (call.method == a_vector_get) return parsed(v1::VectorGetRequest());
-  if (!call.suffix.empty())
-    REQUIRE(call.suffix.size() == wire::encode_idempotency_key(std::string(32, 'f'), call.method).size());
+  const std::size_t mark = call.suffix.ends_with(wire::if_absent_field) ? wire::if_absent_field.size() : 0;
+  if (call.suffix.size() > mark)
+    REQUIRE(call.suffix.size() - mark == wire::encode_idempotency_key(std::string(32, 'f'), call.method).size());
   return {};
 }
 
@@ -438,6 +439,7 @@ void Script::execute(core::Action action) {
     entry.deadline = call->deadline;
     entry.metadata = call->metadata;
     entry.suffix = call->suffix;
+    entry.payload = call->payload;
     while (address_of(entry.node) != call->address) REQUIRE(++entry.node < most_nodes);
     check_start(*call, entry);
     REQUIRE(on_wire_.emplace(call->id, std::move(entry)).second);

@@ -179,6 +179,7 @@ struct OnWire {
   bool cancelled = false;  ///< The session has cancelled it; the test must still answer it.
   core::Metadata metadata{};
   std::string suffix{};  ///< What is appended to the operation's own message.
+  wire::Payload payload{};
 
   /// Whether it has the time to open its shard.
   [[nodiscard]] bool opens() const { return method == a_get && deadline - started == std::chrono::minutes{1}; }

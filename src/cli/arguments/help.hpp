@@ -48,7 +48,7 @@ A script that passes values which it does not know needs --literal, or a value -
 
 --if-version takes the version from `get --json`. NoriKV 0.1.0 compares and writes in two steps:
 such a write, or one with --if-absent, can overwrite what another program stores at the same moment.
-It then fails, and says that it may have been applied.
+It then tries to restore that value, fails, and says that it may have been applied.
 
 --ttl is refused without --unenforced. NoriKV 0.1.0 forgets times to live at every flush, about
 every 30 s on an active shard. The key then stays forever, or exists again after it has expired. A

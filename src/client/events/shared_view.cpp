@@ -48,6 +48,8 @@ Stats SharedView::stats() const {
   stats.lost_writes_repeated = counters.writes.lost_writes_repeated.value();
   stats.replaced_writes_repeated = counters.writes.replaced_writes_repeated.value();
   stats.replaced_writes_given_up = counters.writes.replaced_writes_given_up.value();
+  stats.overwrites_detected = counters.writes.overwrites_detected.value();
+  stats.overwrites_repaired = counters.writes.overwrites_repaired.value();
   stats.shard_count_mismatches = counters.cluster.shard_count_mismatches.value();
   stats.operations = admission_.operations();
   stats.bytes = admission_.bytes();

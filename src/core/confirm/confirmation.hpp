@@ -72,6 +72,10 @@ class Confirmation {
   [[nodiscard]] bool try_repeat_lost(const WriteContext& context, TimePoint starts);
   /// The write starts over as if it were new.
   void forget_attempts() { history_ = {}; }
+  /// After `Kind::overwrote`: the other client's entry, if it is known and certainly lacks this write's change.
+  [[nodiscard]] std::optional<Entry> take_overwritten();
+  /// The next attempt is a new write, on the condition that the key still has what the read-back has found.
+  void start_repair();
 
   [[nodiscard]] bool awaits_proof() const { return awaits_proof_; }
   [[nodiscard]] bool has_first_read() const { return history_.before.has_value(); }
@@ -85,6 +89,7 @@ class Confirmation {
   }
   /// The version that the last read-back has found.
   [[nodiscard]] std::optional<Version> found() const { return found_; }
+  [[nodiscard]] TimePoint found_at() const { return found_at_; }
   /// The writes that its shard has lost in a row, up to this write's last loss.
   [[nodiscard]] std::uint32_t losses() const { return losses_; }
 
@@ -106,6 +111,8 @@ class Confirmation {
   const Request& request_;
   WriteHistory history_;
   std::optional<Version> found_;
+  TimePoint found_at_{};
+  std::optional<Entry> overwritten_;       // the latest entry of another client that a recheck has found
   std::optional<Confirmer::Doubt> doubt_;  // while the offset of the shard is being measured
   std::optional<std::size_t> lost_by_;     // the leader that has lost it, if other nodes may have it
   std::uint32_t losses_ = 0;

@@ -10,6 +10,9 @@
 namespace norikv::core {
 namespace {
 
+constexpr std::string_view has_overwritten =
+    "this write was stored over another client's, which came after the condition was checked";
+
 /// Appends a part to the message. The first part that has a cause determines the cause of the error.
 void add(Error& error, ErrorCause cause, std::string_view text) {
   if (error.cause == ErrorCause::none) error.cause = cause;
@@ -222,8 +225,10 @@ void add_ending(Error& error, const ErrorFacts& facts) {
       return add(error, ErrorCause::concurrent_write,
                  "another client's write has replaced this one, and may be an update of the older value");
     case Ending::overwrote:
-      return add(error, ErrorCause::concurrent_write,
-                 "this write was stored over another client's, which came after the condition was checked");
+      return add(error, ErrorCause::concurrent_write, has_overwritten);
+    case Ending::restored:
+      add(error, ErrorCause::concurrent_write, has_overwritten);
+      return say("the other value is back, but this one could be read meanwhile");
     case Ending::read_denied:
       add(error, ErrorCause::read_denied,
           "the client may not read the key to confirm the write: permit reads, or set confirm=never to accept that "
@@ -243,7 +248,8 @@ void add_ending(Error& error, const ErrorFacts& facts) {
 }
 
 void add_outcome_of_write(Error& error, const ErrorFacts& facts) {
-  if (drops_writes(facts) || facts.ending == Ending::replaced || facts.ending == Ending::overwrote) return;
+  if (facts.write.has_overwritten) return add(error, ErrorCause::concurrent_write, has_overwritten);
+  if (drops_writes(facts) || facts.ending == Ending::replaced) return;
   if (facts.write.acknowledged)
     add(error, ErrorCause::write_unconfirmed, "the write was acknowledged, but could not be confirmed");
   if (error.code == ErrorCode::aborted && error.maybe_applied && facts.write.could_be_repeatable)
@@ -251,6 +257,12 @@ void add_outcome_of_write(Error& error, const ErrorFacts& facts) {
 }
 
 // --- the whole error ---
+
+/// Whether the ending is the certain cause, so that no likely one must be named before it.
+bool explains_itself(Ending ending) {
+  return ending == Ending::all_nodes_down || ending == Ending::overwrote ||
+         ending == Ending::restored;
+}
 
 /// Returns whether no node was reached, for a reason that is now named.
 bool add_causes(Error& error, const ErrorFacts& facts) {
@@ -288,7 +300,7 @@ Verdict latest_failure(const ErrorFacts& facts) {
 
 Error report_error(const ErrorFacts& facts) {
   Error error = without_words(facts);
-  if (facts.ending == Ending::all_nodes_down) {
+  if (explains_itself(facts.ending)) {
     add_ending(error, facts);
     return error;
   }

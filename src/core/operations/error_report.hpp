@@ -25,7 +25,7 @@ enum class Ending : std::uint8_t {
   out_of_time,     ///< The deadline has passed. The verdict may be that of the last attempt.
   still_failing,   ///< The operation is reported before its user's timeout. See `report_present_failure`.
 
-  all_nodes_down,  ///< With `fail_fast`. The verdict has the cause and the text.
+  all_nodes_down,   ///< With `fail_fast`. The verdict has the cause and the text.
   // The queue of its shard has refused a write.
   queue_full,
   would_time_out,
@@ -37,6 +37,7 @@ enum class Ending : std::uint8_t {
   not_visible,            ///< The read-back does not show the write, and does not prove its loss.
   replaced,               ///< The read-back shows another client's write, and this one is not sent again.
   overwrote,              ///< A recheck has shown another client's write, over which this conditional one is stored.
+  restored,               ///< The same, and a repair has brought the other client's value back.
   read_denied,            ///< The client may not read the key. `Verdict::detail` has the refusal.
   not_readable,           ///< A vector write was acknowledged, and no read can confirm it.
   leader_changed,         ///< The read-back does not show the write, and the leader has changed since.
@@ -47,6 +48,7 @@ enum class Ending : std::uint8_t {
 struct WriteSummary {
   bool may_be_applied = false;               ///< By an attempt that is in flight or has ended.
   bool acknowledged = false;                 ///< The server has acknowledged the write, and no read has confirmed it.
+  bool has_overwritten = false;              ///< It is stored over another client's write, and a repair has begun.
   std::uint32_t losses = 0;                  ///< The writes that the shard has lost in a row.
   bool own_idempotency_key = false;          ///< The user chose the idempotency key.
   bool could_be_repeatable = false;          ///< The option `repeatable` applies to this write, and is not set.

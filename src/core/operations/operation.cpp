@@ -60,6 +60,12 @@ Phase Operation::phase() const {
 
 ErrorFacts Operation::facts(Ending ending, Verdict verdict) const {
   ErrorFacts facts{ending, std::move(verdict), shard(), phase(), writes(), request_.expected, write.summary()};
+  // Why a repair has failed matters less to the user than what it has left unrepaired.
+  if (const step::Fail* const failure = write.failure_before_repair();
+      failure != nullptr && ending != Ending::restored && ending != Ending::interrupted) {
+    facts.ending = failure->ending;
+    facts.verdict = failure->why;
+  }
   if (in_flight.any() && stage_effect() == Effect::write) facts.write.may_be_applied = true;
   failures.add_to(facts);
   facts.has_recovered = has_recovered && waits_ != Waits::leader;

@@ -89,7 +89,9 @@ struct Request {
   [[nodiscard]] OperationKind kind() const { return is_update() ? OperationKind::update : kind_of(method); }
   [[nodiscard]] bool has_condition() const { return conditional || expected; }
   /// Whether it has a condition that the server does not check. The server compares only the version of a put.
-  [[nodiscard]] bool only_client_checks() const { return conditional && !(is_update() && expected); }
+  [[nodiscard]] bool only_client_checks() const { return conditional && !(method == wire::Method::put && expected); }
+  /// Whether it is a put with `absent`, or an update that has found its key missing.
+  [[nodiscard]] bool requires_absence() const { return conditional && method == wire::Method::put && !expected; }
   [[nodiscard]] Place place() const {
     return {wire::is_vector(method) ? vector_lane : lane.value_or(shard), key, ordered_by_key || has_uncertain_lane};
   }

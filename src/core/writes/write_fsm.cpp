@@ -41,30 +41,43 @@ WriteStep WriteFsm::on_first_read(const WriteContext& context, std::optional<Ent
   confirmation_.on_first_read(found);
   read_at_ = context.now;
   if (!request_.conditional) return enter(Stage::request);
-  Conditional& conditional = *request_.conditional;
-  const bool has_value = !request_.is_update() || conditional.decided;
+  const bool has_value = !request_.is_update() || request_.conditional->decided;
   if (has_value && version_of(found) == request_.expected) return enter(Stage::request);
   if (!may_decide_again()) return fail_condition(version_of(found));
+  return decide(std::move(found));
+}
+
+Decide WriteFsm::decide(std::optional<Entry> found) {
+  Conditional& conditional = *request_.conditional;
   ++conditional.rounds;
   return Decide{request_.id,
                 std::move(found),
                 std::move(conditional.update),
                 request_.has_idempotency_key,
                 conditional.key.size(),
-                conditional.allows_ttl};
+                conditional.allows_ttl,
+                repair_ != nullptr};
 }
 
 WriteStep WriteFsm::on_decided(Decide decided, const Change& change, std::string_view idempotency_key) {
   Conditional& conditional = *request_.conditional;
   const std::optional<Version> found = version_of(decided.found);
-  if (!change.value()) return Success{Updated{found, false, conditional.rounds}};
+  if (!change.value() && !repair_) return Success{Updated{found, false, conditional.rounds}};
   conditional.update = std::move(decided.update);
   conditional.decided = true;
-  request_.expected = found;
-  request_.payload = std::make_shared<const std::string>(wire::encode(wire::PutRequest{
-      conditional.key, *change.value(), wire::ttl_in_milliseconds(change.ttl()), idempotency_key, found}));
-  idempotency_key_.clear();
+  conditional.allows_repair = decided.allows_repair;
+  if (!change.value()) return restore(*decided.found, idempotency_key);
+  if (!repair_) request_.expected = found;
+  set_put(*change.value(), change.ttl(), idempotency_key);
   return enter(Stage::request);
+}
+
+void WriteFsm::set_put(std::string_view value, std::optional<Duration> ttl, std::string_view idempotency_key) {
+  const std::string_view key =
+      request_.conditional ? request_.conditional->key : wire::stored_by(*request_.payload).key;
+  request_.payload = std::make_shared<const std::string>(
+      wire::encode(wire::PutRequest{key, value, wire::ttl_in_milliseconds(ttl), idempotency_key, request_.expected}));
+  idempotency_key_.clear();
 }
 
 // --- 3. the write request ---
@@ -110,6 +123,7 @@ step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited
 /// Only a write that has waited for most of its time can be too late. Otherwise one with a short timeout would never be
 /// sent, and never correct the estimate of its duration.
 bool WriteFsm::is_too_late(const WriteContext& context) const {
+  if (repair_) return context.now > repair_->until;
   if (may_be_applied()) return false;
   // The first read of a write that can restart does not count as waiting, because a slow link would take that time at
   // each start. A restart costs little, so such a write keeps a wider margin.
@@ -138,7 +152,7 @@ WriteStep WriteFsm::on_answer(const WriteContext& context, const CallRecord& cal
   const Version version = std::get<Version>(answer);
   context.pipeline.on_acknowledged(request_.place().lane, call.started,
                                    context.confirmer.earliest_arrival(call, context.now) - call.started);
-  if (!confirmation_.on_acknowledged(context, call, version, stream)) return succeed(version);
+  if (!confirmation_.on_acknowledged(context, call, version, stream)) return succeed(context, version);
   return enter(Stage::read_back);
 }
 
@@ -159,7 +173,7 @@ WriteStep WriteFsm::follow(const WriteContext& context, const Conclusion& conclu
   using Kind = Conclusion::Kind;
   switch (conclusion.kind) {
     case Kind::success:
-      return succeed(conclusion.version);
+      return succeed(context, conclusion.version);
     case Kind::undecided:
       return step::Send{conclusion.at};
     case Kind::unapplied:
@@ -167,6 +181,7 @@ WriteStep WriteFsm::follow(const WriteContext& context, const Conclusion& conclu
       return enter(Stage::request);  // under the same idempotency key
     case Kind::lost: {
       renew_idempotency_key(context);
+      if (repair_) return resend_repair(context);
       const step::Send again = std::get<step::Send>(start(context));
       if (confirmation_.try_repeat_lost(context, again.not_before.value_or(context.now))) return again;
       return abort_with(Ending::not_stored);
@@ -178,7 +193,7 @@ WriteStep WriteFsm::follow(const WriteContext& context, const Conclusion& conclu
     case Kind::given_up:
       return fail_unconfirmed(Ending::replaced);
     case Kind::overwrote:
-      return fail_unconfirmed(Ending::overwrote);
+      return on_overwrite(context);
     case Kind::conflict:
       context.pipeline.on_conflict(request_.place(), context.now);
       if (!may_decide_again()) return fail_condition(confirmation_.found());
@@ -212,7 +227,45 @@ void WriteFsm::renew_idempotency_key(const WriteContext& context) {
   if (request_.has_idempotency_key) idempotency_key_ = context.env.random.token();
 }
 
-// --- 5. failed requests ---
+// --- 5. the repair of an overwrite ---
+
+WriteStep WriteFsm::on_overwrite(const WriteContext& context) {
+  context.env.counters.writes.overwrites_detected.add();
+  step::Fail failure = fail_unconfirmed(Ending::overwrote);
+  std::optional<Entry> overwritten = confirmation_.take_overwritten();
+  const TimePoint until = confirmation_.found_at() + server::repair_window;
+  if (!overwritten || !may_repair() || context.now > until) return failure;
+
+  repair_ = std::make_unique<Repair>(Repair{std::move(failure), until});
+  maybe_applied_before_ = true;
+  request_.expected = confirmation_.found();
+  confirmation_.start_repair();
+  if (request_.is_update()) return decide(std::move(overwritten));
+  return restore(*overwritten, request_.has_idempotency_key ? context.env.random.token() : std::string{});
+}
+
+/// A remove leaves no version on which a repair could depend. Under the user's idempotency key, the entry may be that
+/// of an earlier call.
+bool WriteFsm::may_repair() const {
+  if (repair_ || request_.method != wire::Method::put || request_.user_idempotency_key) return false;
+  return !request_.is_update() || (may_decide_again() && request_.conditional->allows_repair);
+}
+
+/// A read does not report the time to live, so the restored entry has none.
+step::Send WriteFsm::restore(const Entry& overwritten, std::string_view idempotency_key) {
+  repair_->restores = true;
+  set_put(overwritten.value, std::nullopt, idempotency_key);
+  return enter(Stage::request);
+}
+
+/// The key is unchanged, so the server has dropped the repair for a write of another key. There is no time to back off.
+step::Send WriteFsm::resend_repair(const WriteContext& context) {
+  context.env.counters.writes.lost_writes_repeated.add();
+  enter(Stage::request);
+  return {context.now + context.env.random.jitter(server::contention_jitter)};
+}
+
+// --- 6. failed requests ---
 
 Decision WriteFsm::on_failure(const WriteContext& context, const Verdict& verdict, std::uint32_t failures,
                               Decision retry) {
@@ -239,15 +292,18 @@ Decision WriteFsm::on_failure(const WriteContext& context, const Verdict& verdic
 /// The attempt certainly had no effect, so any retry is safe.
 Decision WriteFsm::on_refusal(const WriteContext& context, const Verdict& verdict, Decision retry) {
   applies_until_ = {};
-  if (request_.only_client_checks()) {
-    // The key may change before the retry. After an unknown outcome the change may be this write.
-    if (retry.kind != Decision::Kind::finish && !unknown_outcome_) enter(Stage::first_read);
-    return retry;
+  if (repair_) return {Decision::Kind::finish};
+  // A put without a version can be refused with the same code for other reasons.
+  const bool has_changed = verdict.code == ErrorCode::precondition_failed && (request_.expected || verdict.mismatch);
+  if (has_changed && may_decide_again()) {
+    request_.conditional->decided = false;
+    if (confirmation_.is_needed(context)) context.pipeline.on_conflict(request_.place(), context.now);
+    return {Decision::Kind::start_over};
   }
-  if (verdict.code != ErrorCode::precondition_failed || !may_decide_again()) return retry;
-  request_.conditional->decided = false;
-  if (confirmation_.is_needed(context)) context.pipeline.on_conflict(request_.place(), context.now);
-  return {Decision::Kind::start_over};
+  // The key may change before the retry. After an unknown outcome the change may be this write.
+  if (request_.only_client_checks() && retry.kind != Decision::Kind::finish && !unknown_outcome_)
+    enter(Stage::first_read);
+  return retry;
 }
 
 /// The attempt may have taken effect, or may still do so. Only an idempotency key or `repeatable` permits a retry.
@@ -255,7 +311,7 @@ Decision WriteFsm::on_unknown_outcome(const WriteContext& context, const Verdict
   unknown_outcome_ = verdict;
   confirmation_.on_unknown_outcome();
   applies_until_ = context.now + context.env.options.writes.lane_settle;
-  if (!request_.may_be_resent() || retry.kind == Decision::Kind::finish) return {Decision::Kind::finish};
+  if (repair_ || !request_.may_be_resent() || retry.kind == Decision::Kind::finish) return {Decision::Kind::finish};
 
   // NoriKV 0.1.0 records an idempotency key only when it answers, so it would apply the retry too, over what others
   // have written since. Unless the server compares versions, the key is read first.
@@ -272,6 +328,7 @@ Decision WriteFsm::on_unknown_outcome(const WriteContext& context, const Verdict
 
 /// A write whose node stays down usually does not get here: it waits for a leader until its deadline.
 WriteStep WriteFsm::on_no_retry(const WriteContext& context, const Verdict& verdict) {
+  if (verdict.mismatch && request_.requires_absence()) return fail_condition(verdict.mismatch->actual);
   if (!confirms()) return step::Fail{verdict};
   const bool acknowledged = confirmation_.acknowledged().has_value();
   if (verdict.code == ErrorCode::permission_denied) {
@@ -286,9 +343,15 @@ WriteStep WriteFsm::on_no_retry(const WriteContext& context, const Verdict& verd
   return step::Fail{verdict};
 }
 
-// --- 6. the result ---
+// --- 7. the result ---
 
-WriteStep WriteFsm::succeed(Version version) const {
+WriteStep WriteFsm::succeed(const WriteContext& context, Version version) const {
+  if (repair_) context.env.counters.writes.overwrites_repaired.add();
+  if (repair_ && repair_->restores) {
+    step::Fail failure{repair_->failure.why, Ending::restored};
+    failure.why.mismatch->actual = version;
+    return failure;
+  }
   if (request_.is_update()) return Success{Updated{version, true, request_.conditional->rounds}};
   return Success{version};
 }
@@ -313,6 +376,7 @@ step::Fail WriteFsm::fail_unconfirmed(Ending ending) const {
 WriteSummary WriteFsm::summary() const {
   return {.may_be_applied = may_be_applied(),
           .acknowledged = confirmation_.acknowledged().has_value(),
+          .has_overwritten = repair_ != nullptr,
           .losses = confirmation_.losses(),
           .own_idempotency_key = request_.user_idempotency_key,
           .could_be_repeatable = request_.is_plain_write() && !request_.may_apply_twice};
@@ -329,9 +393,10 @@ step::Send WriteFsm::enter(Stage stage) {
   return {};
 }
 
-/// Never after an unknown outcome: the new value may be this update's own, which would then be applied twice.
+/// Never after an unknown outcome or a repair: the new value may contain this update, which would be applied twice.
 bool WriteFsm::may_decide_again() const {
-  return request_.is_update() && request_.conditional->rounds < request_.conditional->max_rounds && !unknown_outcome_;
+  if (unknown_outcome_ || repair_) return false;
+  return request_.is_update() && request_.conditional->rounds < request_.conditional->max_rounds;
 }
 
 }  // namespace norikv::core

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -45,6 +46,10 @@ using WriteStep = std::variant<step::Send, Decide, Success, step::Fail>;
 ///       ▲                                               │ ▲          │
 ///       │                                               │ └ replaced ┤
 ///       └────────────── version mismatch ───────────────┴────────────┴── lost, conflict, or repeatable
+///
+/// A conditional put that has overwritten another client's entry makes one *repair*. It writes again, on the condition
+/// that the key still has its own version. An update stores what its function makes of the overwritten entry, and then
+/// succeeds. Any other put restores that entry and fails, as does an update whose function keeps it.
 class WriteFsm {
  public:
   /// An update stores the put of each round in `request`.
@@ -59,7 +64,8 @@ class WriteFsm {
   [[nodiscard]] WriteStep on_decided(Decide decided, const Change& change, std::string_view idempotency_key);
   /// What the write does instead of its next request, if it waits for the proof of a loss.
   [[nodiscard]] std::optional<WriteStep> on_resumed(const WriteContext& context);
-  /// Whether the deadline would leave the outcome of the write request unknown. Ask before `on_ready_to_send`.
+  /// Whether the deadline would leave the outcome of the write request unknown, or the time for a repair has passed.
+  /// Ask before `on_ready_to_send`.
   [[nodiscard]] bool is_too_late(const WriteContext& context) const;
   /// What the request has last waited for.
   enum class Waited : std::uint8_t { for_slot, for_interval, otherwise };
@@ -103,8 +109,22 @@ class WriteFsm {
   [[nodiscard]] bool may_still_apply(TimePoint now) const { return now < applies_until_; }
   /// What is known about the write for its error, however it ends.
   [[nodiscard]] WriteSummary summary() const;
+  /// The failure that a repair is trying to avert; null if there is no repair.
+  [[nodiscard]] const step::Fail* failure_before_repair() const { return repair_ ? &repair_->failure : nullptr; }
 
  private:
+  struct Repair {
+    step::Fail failure;
+    TimePoint until{};      // It is not sent after this time.
+    bool restores = false;  // It writes the overwritten value unchanged.
+  };
+
+  [[nodiscard]] Decide decide(std::optional<Entry> found);
+  void set_put(std::string_view value, std::optional<Duration> ttl, std::string_view idempotency_key);
+  [[nodiscard]] WriteStep on_overwrite(const WriteContext& context);
+  [[nodiscard]] bool may_repair() const;
+  [[nodiscard]] step::Send restore(const Entry& overwritten, std::string_view idempotency_key);
+  [[nodiscard]] step::Send resend_repair(const WriteContext& context);
   [[nodiscard]] WriteStep follow(const WriteContext& context, const Conclusion& conclusion);
   [[nodiscard]] step::Fail fail_unconfirmed(Ending ending) const;
   step::Send repeat(const WriteContext& context);
@@ -117,7 +137,7 @@ class WriteFsm {
     return unknown_outcome_ || maybe_applied_before_ || confirmation_.may_be_applied();
   }
   [[nodiscard]] bool may_decide_again() const;
-  [[nodiscard]] WriteStep succeed(Version version) const;
+  [[nodiscard]] WriteStep succeed(const WriteContext& context, Version version) const;
   [[nodiscard]] step::Fail fail_condition(std::optional<Version> found) const;
 
   Request& request_;
@@ -126,6 +146,7 @@ class WriteFsm {
   bool has_place_ = false;
   bool maybe_applied_before_ = false;       // an earlier attempt may have taken effect, and no read will tell
   std::optional<Verdict> unknown_outcome_;  // the last failure of an attempt that may have been applied
+  std::unique_ptr<Repair> repair_;          // on the heap, because it is rare and every operation has this object
   wire::Payload get_;                       // of the key
   std::string idempotency_key_;
   TimePoint read_at_{};                     // when the key was last seen unchanged

@@ -30,6 +30,7 @@ struct Checked : Led<> {
     wait(75ms);
     answer(write, write.method == a_put ? written(5) : removed(5));
   }
+  void refuse_repair() { answer(expect(a_put), status(9, "Version mismatch")); }
 };
 
 bool has_overwritten(const Submitted& write) {
@@ -50,6 +51,7 @@ TEST_CASE("A put with absent fails with maybe_applied if either recheck finds an
   script.read(sees_other == 1 ? found("other", 4) : missing());
   script.commit(write, sees_other == 2 ? found("other", 4) : found("value", 5));
   script.read(found("value", 5));
+  if (sees_other != 0) script.refuse_repair();
   CHECK((sees_other == 0 ? put.succeeded() : has_overwritten(put)));
   CHECK(script.counters().requests.probes.value() == 0);
 }
@@ -66,9 +68,9 @@ TEST_CASE("A conditional remove that has removed another client's entry fails wi
   CHECK((sees_other ? has_overwritten(remove) : remove.succeeded()));
 }
 
-TEST_CASE("An update that has overwritten an unseen write fails with maybe_applied, and does not run again") {
+TEST_CASE("An update that has overwritten an unseen write in its last round fails with maybe_applied") {
   Checked script;
-  const auto update = script.update(0, store);
+  const auto update = script.update(0, store, {.max_rounds = 1});
   script.read(found("old", 3));
   script.commit(script.expect(a_put), GENERATE(found("other", 4), found("old", 4), missing()));
   script.read(found("value", 5));
@@ -107,7 +109,7 @@ TEST_CASE("A recheck goes ahead of the requests that wait for a slot") {
   ClientOptions options = confirming(Confirm::always);
   options.limits.in_flight_per_node = 2;
   Checked script{options};
-  const auto update = script.update(0, store);
+  const auto update = script.update(0, store, {.max_rounds = 1});
   script.read(found("old", 3));
   const OnWire write = script.expect(a_put);
   for (int i = 0; i < 3; ++i) script.get(0);
