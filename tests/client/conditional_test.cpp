@@ -45,8 +45,6 @@ TEST_CASE("Two clients count with update and lose nothing on a server that compa
   const Cluster cluster = start({.nodes = 3, .profile = Profile::replicated});
   Guest one{cluster};
   Guest two{cluster};
-  // A missing key would be written unconditionally, by both clients.
-  REQUIRE(ended(one.put("counter", "0")) == "ok");
   std::vector<UpdateOutcome> outcomes(40);
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
     (i % 2 == 0 ? one : two)->update("counter", {.timeout = 30s, .max_rounds = 1000}, count_up, outcomes[i].callback());
@@ -57,6 +55,28 @@ TEST_CASE("Two clients count with update and lose nothing on a server that compa
   }
   for (const UpdateOutcome& outcome : outcomes) CHECK(ended(outcome) == "ok");
   CHECK(cluster.stored("counter") == "40");
+}
+
+TEST_CASE("On the profile replicated, only one of two clients creates a key, and no update of a missing key is lost") {
+  // With the delay, both clients find the key missing before either write is committed.
+  const Cluster cluster = start({.profile = Profile::replicated, .commit_delay = true});
+  Guest one{cluster};
+  Guest two{cluster};
+  std::vector<Outcome<Written>> claims(2);
+  std::vector<UpdateOutcome> updates(2);
+  for (std::size_t i = 0; i < 2; ++i) {
+    (i == 0 ? one : two)->put("job", std::to_string(i), {.precondition = absent}, claims[i].callback());
+    (i == 0 ? one : two)->update("counter", count_up, updates[i].callback());
+  }
+  for (int turn = 0; turn < 10'000 && !(all_came(claims) && all_came(updates)); ++turn) {
+    one.loop().run_for(1ms);
+    two.loop().run_for(1ms);
+  }
+  const std::size_t winner = cluster.stored("job") == "0" ? 0 : 1;
+  CHECK(ended(claims[winner]) == "ok");
+  REQUIRE(ended(claims[1 - winner]) == "precondition_failed");
+  CHECK_FALSE(claims[1 - winner].error().maybe_applied);
+  CHECK(cluster.stored("counter") == "2");
 }
 
 TEST_CASE("What an update function wants to store is checked like any value") {

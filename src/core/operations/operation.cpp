@@ -22,8 +22,10 @@ std::string Operation::suffix(Dialect dialect) const {
     return wire::encode_consistency(text ? std::string_view{*text} : consistency_text(request_.consistency, dialect),
                                     method());
   }
-  if (write.idempotency_key().empty()) return {};
-  return wire::encode_idempotency_key(write.idempotency_key(), method());
+  std::string fields;
+  if (!write.idempotency_key().empty()) fields = wire::encode_idempotency_key(write.idempotency_key(), method());
+  if (request_.requires_absence()) fields += wire::if_absent_field;
+  return fields;
 }
 
 TimePoint Operation::attempt_deadline(const RetryOptions& retry, TimePoint now) const {

@@ -51,6 +51,40 @@ TEST_CASE("A put that finds its key there writes nothing and tells the version")
   CHECK(put.error().mismatch->actual == Version{0, 9});
 }
 
+TEST_CASE("A server that refuses a put because its key has appeared gives the same error as the client's own check") {
+  World world;
+  Script& script = world.script;
+  const auto put = script.put(4, {.look_first = Kind::absent});
+  script.answer(script.expect(a_get), missing());
+  const OnWire write = script.expect(a_put);
+  CHECK(wire::requires_absence(*write.payload + write.suffix));
+  script.answer(write, mismatch());
+  REQUIRE(put.failed_with(ErrorCode::precondition_failed));
+  CHECK(put.error().message == "the key already exists");
+  CHECK((put.error().permanent && !put.error().maybe_applied && !put.error().mismatch->expected));
+  CHECK(put.error().mismatch->actual == Version{0, 2});
+}
+
+TEST_CASE("An update of a missing key starts over if the server finds that the key has appeared") {
+  World world;
+  Script& script = world.script;
+  const auto update = script.update(4, append_x);
+  script.answer(script.expect(a_get), missing());
+  const OnWire first = script.expect(a_put);
+  CHECK(wire::requires_absence(*first.payload + first.suffix));
+  script.answer(first, mismatch());
+  script.answer(script.expect(a_get), found("y", 2));
+  const OnWire second = script.expect(a_put);
+  CHECK_FALSE(wire::requires_absence(*second.payload + second.suffix));
+  CHECK(wire::stored_by(*second.payload).value == "yx");
+  script.answer(second, written(3));
+  CHECK(update.succeeded());
+}
+
+TEST_CASE("A value that ends like the mark for a missing key is not that mark") {
+  CHECK_FALSE(wire::requires_absence(wire::encode(wire::PutRequest{"key", wire::if_absent_field})));
+}
+
 TEST_CASE("A write that its user may have submitted before may have met its own first result") {
   const bool removes = GENERATE(false, true);
   World world;
