@@ -217,7 +217,8 @@ enum class WarningKind : std::uint8_t {
   /// A shard keeps acknowledging a write without storing it. Reported once, until the shard stores a write again.
   writes_dropped,
   /// Two nodes have both claimed to lead a shard for 3 s: they are probably separate stores, and a read can miss a
-  /// confirmed write. Reported once per node while it lasts.
+  /// confirmed write. Reported once per node while it lasts. If the client is certain, its operations fail too
+  /// (`ErrorCause::rival_leaders`).
   rival_leaders,
   /// A node that is not down has had no topology stream for about 5 s, because the stream is refused or there is no
   /// token. Members and health are not being updated from that node. Reported once per node, until it sends a view.

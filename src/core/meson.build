@@ -6,6 +6,7 @@ norikv_core_sources = files(
     'cluster/members.cpp',
     'cluster/outages.cpp',
     'cluster/readiness.cpp',
+    'cluster/store_identities.cpp',
     'cluster/streams.cpp',
     'cluster/topology.cpp',
     'cluster/watch_op.cpp',

@@ -5,11 +5,19 @@
 #include "core/session.hpp"
 #include "util/text.hpp"
 
-// Nodes to which the transport has no working connection, and the option `fail_fast`.
+// Nodes to which the transport has no working connection, and operations that fail fast: with the option `fail_fast`,
+// or because the nodes are separate stores.
 namespace norikv::core {
 namespace {
 
 bool may_fail_fast(const Request& request) { return !request.is_background() && !request.is_bulk_write(); }
+
+Verdict verdict_on(const ClusterState::SeparateStores& stores, const ClusterState& cluster) {
+  Verdict verdict = verdict_of(ErrorCode::unavailable, describe_rivals(cluster.address(stores.one),
+                                                                       cluster.address(stores.other), stores.shard));
+  verdict.do_not_retry = true;
+  return verdict;
+}
 
 }  // namespace
 
@@ -57,12 +65,16 @@ Error Session::outage_error() const {
 /// An operation whose request may have reached the server goes on, because a frozen server can still answer it. A write
 /// that has sent only its first read counts as unsent, and so does any operation that has only read the lock.
 bool Session::try_fail_fast(Operation& op, TimePoint now) {
-  if (!fails_fast(op.request(), now) || op.is_probe()) return false;
+  const std::optional<ClusterState::SeparateStores>& stores = cluster_state().separate_stores();
+  if ((!stores && !fails_fast(op.request(), now)) || op.is_probe()) return false;
   const auto is_for_key = [this](CallId id) { return id != CallId{} && calls_.at(id).own == CallRecord::Own::none; };
   const std::array calls{op.in_flight.first(), op.in_flight.second(), op.in_flight.late()};
   const bool is_in_flight = op.stage() == Stage::request && std::ranges::any_of(calls, is_for_key);
   if (is_in_flight || op.write.summary().may_be_applied) return false;
-  interrupt(op, Ending::all_nodes_down, outages_.verdict(), now);
+  if (stores)
+    interrupt(op, Ending::separate_stores, verdict_on(*stores, cluster_state()), now);
+  else
+    interrupt(op, Ending::all_nodes_down, outages_.verdict(), now);
   return true;
 }
 

@@ -214,6 +214,8 @@ std::string_view to_string(ErrorCause cause) noexcept {
       return "concurrent_write";
     case ErrorCause::read_denied:
       return "read_denied";
+    case ErrorCause::rival_leaders:
+      return "rival_leaders";
   }
   return "unknown";
 }

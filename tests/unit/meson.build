@@ -55,6 +55,7 @@ unit_test_files = files(
   '../core/session/recheck_test.cpp',
   '../core/session/repair_test.cpp',
   '../core/session/replaced_test.cpp',
+  '../core/session/separate_stores_test.cpp',
   '../core/session/shared_index_test.cpp',
   '../core/session/skipped_read_test.cpp',
   '../core/session/discovery_test.cpp',

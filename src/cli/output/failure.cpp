@@ -171,6 +171,7 @@ std::string message_of(const Error& error, const Target& target) {
       return error.message + "; confirm=never is a parameter of --url";
     case ErrorCause::concurrent_write:
     case ErrorCause::leader_lost:
+    case ErrorCause::rival_leaders:
     case ErrorCause::writes_dropped:
       return error.message;
     default:

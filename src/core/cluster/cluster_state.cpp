@@ -97,6 +97,9 @@ void ClusterState::remove(std::size_t index, TimePoint now, Change& change) {
   shard_knowledge_.on_stream_end(index);
   node.peers.clear();
   node.rival.reset();
+  stores_.forget(index);
+  if (separate_stores_ && (separate_stores_->one == index || separate_stores_->other == index))
+    separate_stores_.reset();
   node.health_before_outage.reset();
   node.pending.reset();
   std::fill(node.claims.begin(), node.claims.end(), unlisted);

@@ -15,6 +15,7 @@
 #include "core/cluster/leader_table.hpp"
 #include "core/cluster/members.hpp"
 #include "core/cluster/published_views.hpp"
+#include "core/cluster/store_identities.hpp"
 #include "core/server_assumptions.hpp"
 #include "core/shards/shard_knowledge.hpp"
 #include "wire/view.hpp"
@@ -55,6 +56,13 @@ class ClusterState {
     std::uint32_t shard = 0;
     TimePoint since{};
     bool reported = false;
+  };
+
+  /// Lasting rivals that share no data. They stay so if one of them goes down, because the other lacks its writes.
+  struct SeparateStores {
+    std::size_t one = 0;
+    std::size_t other = 0;
+    std::uint32_t shard = 0;
   };
 
   /// What one input changed; empty most of the time, because servers repeat their views every second.
@@ -152,6 +160,8 @@ class ClusterState {
   [[nodiscard]] std::size_t index_count() const { return nodes_.size(); }
   [[nodiscard]] std::size_t node_count() const { return present_count_; }
   [[nodiscard]] std::size_t count_nodes(NodeHealth health) const;
+  /// Set until one of the two nodes is removed, or their views show that they share their data after all.
+  [[nodiscard]] const std::optional<SeparateStores>& separate_stores() const { return separate_stores_; }
   [[nodiscard]] const ShardKnowledge& shard_knowledge() const { return shard_knowledge_; }
   /// Views and restarts reach it through this class.
   [[nodiscard]] ShardKnowledge& shard_knowledge() { return shard_knowledge_; }
@@ -231,6 +241,8 @@ class ClusterState {
   void learn_self(std::size_t index, const wire::Node* self, Change& change);
   void learn_others(std::size_t index, const wire::LeaderView& view, const wire::Node* self,
                     const Translations& addresses, bool first_of_stream, TimePoint now, Change& change);
+  void learn_store(std::size_t index, const wire::LeaderView& view, const wire::Node& self, bool first_of_stream,
+                   TimePoint now);
   void begin_view(std::size_t index, wire::LeaderView view, TimePoint arrived, Change& change);
   void learn_shard_count(std::size_t index, const wire::LeaderView& view, TimePoint now, Change& change);
   void follow_shard_count(std::uint32_t before, TimePoint now, Change& change);
@@ -258,6 +270,8 @@ class ClusterState {
   LeaderTable table_;
   std::unordered_map<std::string, std::size_t> ids_;
   Members members_;
+  StoreIdentities stores_;
+  std::optional<SeparateStores> separate_stores_;
   PublishedViews published_views_;
 };
 

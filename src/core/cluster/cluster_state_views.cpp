@@ -63,6 +63,7 @@ void ClusterState::begin_view(std::size_t index, wire::LeaderView view, TimePoin
   const Translations addresses = translate(view);
   const wire::Node* self = self_entry(nodes_[index], view, addresses, first);
   learn_self(index, self, change);
+  if (self != nullptr) learn_store(index, view, *self, first, arrived);
   members_.on_view(address(index), view.nodes, self, arrived);
   if (translator_) learn_others(index, view, self, addresses, first, arrived, change);
   learn_shard_count(index, view, arrived, change);
@@ -118,6 +119,15 @@ void ClusterState::learn_self(std::size_t index, const wire::Node* self, Change&
   node.id = self->id;
   node.role = self->role;
   if (change.nodes.empty()) change.nodes.push_back(index);
+}
+
+void ClusterState::learn_store(std::size_t index, const wire::LeaderView& view, const wire::Node& self,
+                               bool first_of_stream, TimePoint now) {
+  stores_.on_view(index, self, view.epoch, first_of_stream, now);
+  for (const wire::Node& entry : view.nodes) {
+    if (&entry != &self) stores_.on_listed(index, entry.id);
+  }
+  if (separate_stores_ && stores_.share_data(separate_stores_->one, separate_stores_->other)) separate_stores_.reset();
 }
 
 void ClusterState::learn_others(std::size_t index, const wire::LeaderView& view, const wire::Node* self,
@@ -294,7 +304,10 @@ void ClusterState::check_rival(std::size_t index, Change& change) {
   if (!rival) return;
   if (!claims_to_lead(index, rival->shard) || !claims_to_lead(rival->node, rival->shard)) return rival.reset();
   const TimePoint both_heard = std::min(nodes_[index].view.last_view, nodes_[rival->node].view.last_view);
-  if (both_heard < rival->since + server::lasting_rivalry || std::exchange(rival->reported, true)) return;
+  if (both_heard < rival->since + server::lasting_rivalry) return;
+  if (!separate_stores_ && stores_.are_strangers(index, rival->node))
+    separate_stores_ = SeparateStores{index, rival->node, rival->shard};
+  if (std::exchange(rival->reported, true)) return;
   const std::optional<Rival>& reverse = nodes_[rival->node].rival;
   if (!reverse || reverse->node != index || !reverse->reported) change.rival = rival;
 }

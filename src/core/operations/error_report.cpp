@@ -207,6 +207,8 @@ void add_ending(Error& error, const ErrorFacts& facts) {
     case Ending::all_nodes_down:
       add(error, verdict.cause, verdict.detail);
       return say("every node is down, so the operation has ended early");
+    case Ending::separate_stores:
+      return add(error, ErrorCause::rival_leaders, verdict.detail);
     case Ending::queue_full:
       return add_refusal(error, facts.write, "too many writes wait for this shard (the limit per shard)");
     case Ending::would_time_out:
@@ -260,7 +262,7 @@ void add_outcome_of_write(Error& error, const ErrorFacts& facts) {
 
 /// Whether the ending is the certain cause, so that no likely one must be named before it.
 bool explains_itself(Ending ending) {
-  return ending == Ending::all_nodes_down || ending == Ending::overwrote ||
+  return ending == Ending::all_nodes_down || ending == Ending::separate_stores || ending == Ending::overwrote ||
          ending == Ending::restored;
 }
 

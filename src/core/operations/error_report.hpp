@@ -26,6 +26,7 @@ enum class Ending : std::uint8_t {
   still_failing,   ///< The operation is reported before its user's timeout. See `report_present_failure`.
 
   all_nodes_down,   ///< With `fail_fast`. The verdict has the cause and the text.
+  separate_stores,  ///< Two nodes do not share their data. The verdict has the text.
   // The queue of its shard has refused a write.
   queue_full,
   would_time_out,
