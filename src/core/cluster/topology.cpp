@@ -74,9 +74,7 @@ void Topology::publish_members() {
 
 void Topology::warn_of_rival(std::size_t node, const ClusterState::Rival& rival) {
   const std::string& address = cluster_.address(node);
-  const std::string text =
-      address + " and " + cluster_.address(rival.node) + " both claim to lead shard " + std::to_string(rival.shard) +
-      ": if they are separate stores, reads miss confirmed writes; name the nodes of one cluster, each once";
+  const std::string text = describe_rivals(address, cluster_.address(rival.node), rival.shard);
   env_.out.deliveries.emplace_back(warning(WarningKind::rival_leaders, rival.shard, address, text));
 }
 
