@@ -30,7 +30,7 @@ void rewrite(core::Call& call, Change change) {
                                                           write.idempotency_key, write.if_match})
                           : wire::encode(wire::RemoveRequest{write.key, write.idempotency_key, write.if_match});
   call.payload = std::make_shared<const std::string>(std::move(bytes));
-  call.suffix.clear();
+  call.suffix = write.if_absent ? wire::if_absent_field : "";
 }
 
 std::string other_node(const core::Call& call, const Mutant& mutant) {
@@ -267,6 +267,23 @@ constexpr Mutation all[] = {
      [](core::Completion& end) {
        if (has_failed(end, ErrorCode::precondition_failed) && end.outcome.error().cause == ErrorCause::concurrent_write)
          succeed(end);
+     }},
+    {"a conditional write does not repair what it has overwritten", "conditions",
+     [](core::Decide& decide) { decide.allows_repair = false; }},
+    {"a repair has no condition", "conditions",
+     [](Outgoing& request) {
+       if (request.operation.stored_put() != nullptr)
+         rewrite(request.call, [](testing::Write& write) { write.if_match.reset(); });
+     }},
+    {"a repair applies an update to its own value", "conditions",
+     [](core::Decide& decide, Mutant& mutant) {
+       if (!decide.repairs) return;
+       const auto& operations = mutant.policy().operations();
+       decide.found->value = text_of(std::ranges::find(operations, decide.operation, &OperationRecord::id)->value);
+     }},
+    {"a put that needs its key missing does not tell the server", "conditions",
+     [](Transmitted& request) {
+       rewrite(request.call, [](testing::Write& write) { write.if_absent = false; });
      }},
     {"an update's function runs once too often", "updates",
      [](core::Request& request) {

@@ -96,8 +96,10 @@ class World {
     }
     pass(5s);
     std::vector<const ObservedOperation*> operations;
-    for (const std::unique_ptr<Host>& host : hosts_)
+    for (const std::unique_ptr<Host>& host : hosts_) {
+      host->separate_repairs();
       std::ranges::copy(host->guarantees().senders(), std::back_inserter(operations));
+    }
     const Effects effects{operations};
     for (const std::unique_ptr<Host>& host : hosts_) host->guarantees().at_end(effects);
     check_histories(operations, effects);

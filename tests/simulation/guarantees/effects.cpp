@@ -40,6 +40,12 @@ const ObservedRequest* Effects::last_of_rivals(const ObservedOperation& operatio
   return last;
 }
 
+bool Effects::had_value(const ObservedOperation& operation, Value value, TimePoint before) const {
+  return std::ranges::any_of(keys_.at(operation.register_name()), [&](const Effect& effect) {
+    return effect.write->value == value && effect.write->server->at < before;
+  });
+}
+
 bool Effects::has_rival(const ObservedOperation& operation) const {
   return std::ranges::any_of(keys_.at(operation.register_name()), [&](const Effect& effect) {
     return effect.operation->client != operation.client && effect.write->server->at <= operation.told_at;

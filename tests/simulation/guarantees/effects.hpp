@@ -22,6 +22,8 @@ class Effects {
   /// The last write of another client that became visible in the key within (after, before); null if there is none.
   [[nodiscard]] const ObservedRequest* last_of_rivals(const ObservedOperation& operation, TimePoint after,
                                                       TimePoint before) const;
+  /// Whether a write of this value was applied to the operation's key before that time.
+  [[nodiscard]] bool had_value(const ObservedOperation& operation, Value value, TimePoint before) const;
   /// Whether a write of another client was applied to the key before the operation ended.
   [[nodiscard]] bool has_rival(const ObservedOperation& operation) const;
 

@@ -80,9 +80,19 @@ std::vector<Access> Histories::repeats_of(const ObservedOperation& operation, Ac
     const bool forgotten = std::ranges::any_of(
         kills_, [&](std::uint64_t kill) { return agenda_.place_of(write.at) < kill && kill < agenda_.place_of(ends); });
     const bool goes_on = i + 1 < applied.size() && applied[i + 1]->server->at < ends;
-    if (!forgotten && !goes_on) (i > 0 ? repeats.back() : first).expires = agenda_.place_of(ends);
+    if (!forgotten && !goes_on && !is_restored(operation, ends))
+      (i > 0 ? repeats.back() : first).expires = agenda_.place_of(ends);
   }
   return repeats;
+}
+
+// Whether another operation's repair has stored the value again before that time. It then has no time to live.
+bool Histories::is_restored(const ObservedOperation& operation, TimePoint before) const {
+  return std::ranges::any_of(operations_, [&](const ObservedOperation* other) {
+    const ObservedRequest* const write =
+        other->restores && other->value == operation.value ? other->first_applied() : nullptr;
+    return write != nullptr && write->server->at < before;
+  });
 }
 
 // NoriKV 0.1.0 loses times to live when it stops, so expired values may reappear.
@@ -151,6 +161,10 @@ std::optional<Access> Histories::write_of(const ObservedOperation& operation) co
     if (operation.succeeded() && request.succeeded() && &request == operation.latest_write())
       access.end = std::min(access.end, request.answered);
   }
+  // The checker takes a read of the value for a sign of a write with an unknown outcome. That fails for a restored
+  // value, which was read before too, so the servers' record decides.
+  if (operation.restores && operation.applied() == 0) return std::nullopt;
+  if (operation.restores) access.end = operation.place();
   return access;
 }
 
@@ -181,7 +195,7 @@ Access::Kind Histories::kind_of(const ObservedOperation& operation) const {
 bool Histories::may_be_overtaken(const ObservedOperation& operation) const {
   const ObservedRequest* const write = operation.first_applied();
   if (write == nullptr) return false;
-  if (operation.names_version() && scenario_.cluster.profile == testing::Profile::replicated) return false;
+  if (scenario_.cluster.profile == testing::Profile::replicated) return false;
   const std::optional<TimePoint> compared = operation.compared_before(*write);
   return compared && effects_.between(operation, *compared, write->server->at);
 }

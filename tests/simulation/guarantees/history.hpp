@@ -43,6 +43,7 @@ class Histories {
   [[nodiscard]] bool may_be_overtaken(const ObservedOperation& operation) const;
   [[nodiscard]] bool may_expire_unnoticed(const ObservedOperation& operation) const;
   [[nodiscard]] bool may_come_back(const ObservedOperation& operation) const;
+  [[nodiscard]] bool is_restored(const ObservedOperation& operation, TimePoint before) const;
   [[nodiscard]] std::vector<Access> repeats_of(const ObservedOperation& operation, Access& first) const;
 
   const Scenario& scenario_;

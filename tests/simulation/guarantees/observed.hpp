@@ -64,10 +64,13 @@ struct ObservedRequest {
   std::uint64_t answered = 0;      ///< Sequence number of the reply.
   Meaning meaning;
   std::shared_ptr<ServerRecord> server;
-  std::string idempotency_key;     ///< Of a write.
-  Value value = missing;           ///< The value read or written; for a snapshot, the returned shard.
-  std::optional<Version> version;  ///< The version of that value.
-  bool flag = false;               ///< A vector write changed something, or a snapshot's reply lists a replica.
+  std::string idempotency_key;      ///< Of a write.
+  Value value = missing;            ///< The value read or written; for a snapshot, the returned shard.
+  std::optional<Version> version;   ///< The version of that value.
+  bool flag = false;                ///< A vector write changed something, or a snapshot's reply lists a replica.
+  std::optional<Version> if_match;  ///< Of a write.
+  std::optional<Duration> ttl;      ///< Of a write.
+  bool repairs = false;             ///< A write that follows the `stored_put` of its operation.
 
   [[nodiscard]] bool is_write() const { return writes(method); }
   [[nodiscard]] bool succeeded() const { return ended && meaning.success(); }
@@ -92,6 +95,7 @@ struct ObservedOperation {
   std::uint32_t max_rounds = 0;  ///< Of an update.
   std::optional<Duration> ttl;   ///< The time to live, rounded as on the server.
   bool repeatable = false;       ///< It starts over after an unknown outcome.
+  bool restores = false;         ///< It stands for a repair that writes another operation's value again.
   bool by_key = false;
   bool has_idempotency_key = false;
   std::string idempotency_key;  ///< Of the first request. Not used by updates, where each round has its own.
@@ -153,6 +157,23 @@ struct ObservedOperation {
       if (read == nullptr || each.sent > read->answered || each.answered < read->answered) read = &each;
     }
     return read;
+  }
+  /// The first request of its repair; null if it has sent none.
+  [[nodiscard]] const ObservedRequest* first_repair() const {
+    const auto first = std::ranges::find_if(requests, &ObservedRequest::repairs);
+    return first == requests.end() ? nullptr : &*first;
+  }
+  /// The latest read before its repair, or of all if there is none.
+  [[nodiscard]] const ObservedRequest* read_before_repair() const {
+    return read_before(first_repair() == nullptr ? UINT64_MAX : first_repair()->sent);
+  }
+  /// The conditional put whose value the read-back has found; null if there is none. Only a repair may follow it.
+  [[nodiscard]] const ObservedRequest* stored_put() const {
+    const auto put = std::find_if(requests.rbegin(), requests.rend(),
+                                  [](const auto& each) { return each.is_write() && !each.repairs; });
+    if (!has_condition() || method != wire::Method::put || put == requests.rend() || !put->succeeded()) return nullptr;
+    const ObservedRequest* const read = read_before_repair();
+    return read != nullptr && read->sent > put->answered && read->value == put->value ? &*put : nullptr;
   }
   /// Whether a request that writes has not been answered yet.
   [[nodiscard]] bool is_writing() const { return latest_write() != nullptr && !latest_write()->ended; }
