@@ -57,6 +57,7 @@ void Policy::check_end(const OperationRecord& operation) const {
   if (operation.had_late_reply || operation.has_read_lock) return;
   check_attempts(operation);
   if (operation.has_failed_fast()) return;  // a guarantee judges that
+  if (operation.stored_put() != nullptr && operation.error->cause == ErrorCause::concurrent_write) return;  // likewise
   check_code(operation);
   check_retried(operation);
 }
