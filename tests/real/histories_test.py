@@ -172,14 +172,21 @@ class Histories(Case):
 
 class Checker(unittest.TestCase):
     def anomalies_of(self, *operations: str) -> dict[str, int]:
-        """An operation is `PROGRAM KIND SEEN>VALUE CALL RETURN [VERDICT]`, in milliseconds. The key begins as 0."""
+        """An operation is `PROGRAM KIND SEEN>VALUE CALL RETURN [VERDICT]`, in milliseconds. The key begins as 0.
+
+        `SEEN>VALUE>PREVIOUS` is an update whose last round began 150 ms before its end. The verdict `restored` is an unknown
+        outcome with the cause `concurrent_write`.
+        """
         lines = []
         for operation in ("first put >0 -2 -1", *operations):
             program, kind, values, call, end, *more = operation.split()
-            seen, value = values.split(">")
+            seen, value, *previous = values.split(">")
+            decided = int(end) - 150 if previous else int(call)
+            verdict = more[0] if more else "ok"
             lines.append(json.dumps({"program": program, "kind": kind, "key": "key", "seen": seen, "value": value,
-                                     "call": int(call) * 10**6, "decided": int(call) * 10**6, "return": int(end) * 10**6,
-                                     "verdict": more[0] if more else "ok"}))
+                                     "call": int(call) * 10**6, "decided": decided * 10**6, "return": int(end) * 10**6,
+                                     "previous": "".join(previous), "mayRestore": verdict == "restored",
+                                     "verdict": "unknown" if verdict == "restored" else verdict}))
         return anomalies(check("\n".join(lines)))
 
     def test_verdicts(self) -> None:
@@ -200,6 +207,19 @@ class Checker(unittest.TestCase):
         rest = ("a put >1 0 150", "c get 1> 160 161", "c get 2> 400 401")
         self.assertEqual(self.anomalies_of("b swap 0>2 100 300 unknown", *rest), {})
         self.assertEqual(self.anomalies_of("b swap 0>2 100 300", *rest), {"later_commit": 1})
+
+    def test_repaired_update(self) -> None:
+        """the value of an update's previous round may show only between the value that it has overwritten and its repair"""
+        self.assertEqual(self.anomalies_of("a put >1 0 150", "b swap 1>3>2 100 450", "c get 2> 310 311", "c get 3> 500 501"), {})
+        applied_twice = ("b swap 1>3>2 0 600", "a swap 2>1 160 300", "c get 3> 700 701")
+        self.assertNotEqual(self.anomalies_of(*applied_twice), {})
+
+    def test_restored_value(self) -> None:
+        """a value may come back only after a put that has overlapped with its write, and has reported an overwrite"""
+        reads = ("c get 2> 310 311", "c get 1> 500 501")
+        self.assertEqual(self.anomalies_of("a put >1 0 150", "b swap 0>2 100 450 restored", *reads), {})
+        self.assertEqual(self.anomalies_of("a put >1 0 150", "b swap 0>2 100 450 unknown", *reads), {"unexplained": 1})
+        self.assertEqual(self.anomalies_of("a put >1 0 150", "b swap 0>2 200 450 restored", *reads), {"unexplained": 1})
 
     def test_comparison(self) -> None:
         """an outdated comparison is a known limit only beside a write of another program"""

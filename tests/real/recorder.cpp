@@ -1,5 +1,6 @@
 // Reads and writes a few keys from several threads, and prints each operation with its times as a line of JSON, for
-// checker/. Every value is written by one operation only, so a read shows which write it has seen.
+// checker/. Every value is written by one operation only, so a read shows which write it has seen. Only a
+// repair can write it again.
 //
 //   recorder NAME URL STYLE SECONDS KEYS WRITERS KIND...
 //
@@ -34,6 +35,8 @@ struct Record {
   std::string seen{}, value{};
   Clock::time_point call = Clock::now();
   Clock::time_point decided = call;  ///< When a swap had read `seen`.
+  std::string previous{};            ///< What the round before the last one of an update has written.
+  bool may_restore = false;          ///< It has overwritten a value, and may have written that back.
 };
 
 class Recorder {
@@ -79,7 +82,7 @@ class Recorder {
   void update(const std::string& key) {
     Record record{"get", key};
     const auto updated = client_.update(key, [&](const Found& entry) {
-      if (entry) record = {"swap", key, entry->value, new_value(), record.call, Clock::now()};
+      if (entry) record = {"swap", key, entry->value, new_value(), record.call, Clock::now(), record.value};
       if (!entry) record = {"get", key, "", "", record.call};
       return entry ? norikv::Change::store(record.value) : norikv::Change::keep();
     });
@@ -89,8 +92,10 @@ class Recorder {
   void put_conditionally(const std::string& key) {
     const Found entry = get(key);
     if (!entry) return;
-    const Record record{"swap", key, entry->value, new_value()};
-    print(record, client_.put(key, record.value, {.precondition = norikv::at(entry->version)}));
+    Record record{"swap", key, entry->value, new_value()};
+    const auto written = client_.put(key, record.value, {.precondition = norikv::at(entry->version)});
+    record.may_restore = !written && written.error().cause == norikv::ErrorCause::concurrent_write;
+    print(record, written);
   }
 
   std::string new_value() { return name_ + std::to_string(++values_); }
@@ -104,7 +109,8 @@ class Recorder {
     std::cout << R"({"program":")" << name_ << R"(","kind":")" << record.kind << R"(","key":")" << record.key
               << R"(","seen":")" << record.seen << R"(","value":")" << record.value << R"(","verdict":")" << verdict
               << R"(","call":)" << number(record.call) << R"(,"decided":)" << number(record.decided) << R"(,"return":)"
-              << number(end) << R"(,"cause":")" << (result ? "" : to_string(result.error().cause)) << "\"}\n";
+              << number(end) << R"(,"previous":")" << record.previous << R"(","mayRestore":)" << std::boolalpha
+              << record.may_restore << R"(,"cause":")" << (result ? "" : to_string(result.error().cause)) << "\"}\n";
   }
 
   std::string name_;

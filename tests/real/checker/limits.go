@@ -26,7 +26,8 @@ func possibleLimit(op *record, history []*record) string {
 	}
 	limit := ""
 	for _, other := range history {
-		if other.Program == op.Program || other.Kind == "get" || other.Return < op.Decided || op.Return < other.Call {
+		if other.Program == op.Program || other.Kind == "get" || other.Kind == "restore" ||
+			other.Return < op.Decided || op.Return < other.Call {
 			continue
 		}
 		if other.Kind == "swap" && other.Seen == op.Seen {

@@ -27,7 +27,7 @@ func main() {
 		counts[op.Kind+" "+op.Verdict]++
 	}
 	for key, all := range keys {
-		history := relevant(all)
+		history := relevant(withRestores(withRepairedUpdates(all)))
 		switch explain(history) {
 		case porcupine.Illegal:
 			counts["unexplained"]++

@@ -9,9 +9,12 @@ import (
 
 // A record is one line of recorder.cpp. An empty value stands for a missing key.
 type record struct {
-	Program, Kind, Key, Seen, Value, Verdict string
-	Call, Decided, Return                    int64
+	Program, Kind, Key, Seen, Value, Previous, Verdict string
+	Call, Decided, Return                              int64
+	MayRestore                                         bool
 
+	// Of the kind "restore": the values of which it may have written one.
+	candidates []string
 	// The known limit under which this operation may break the rules, if any.
 	limit string
 }
@@ -28,6 +31,12 @@ var register = porcupine.NondeterministicModel{
 			return nil
 		}
 		var next []any
+		if op.Kind == "restore" {
+			for _, value := range op.candidates {
+				next = append(next, value)
+			}
+			return append(next, state)
+		}
 		// No client can keep the server from storing a swap over a newer value, but it must not report that as a success.
 		if op.Kind != "swap" || state == op.Seen || op.Verdict == "unknown" || op.limit != "" {
 			next = append(next, op.Value)
@@ -50,7 +59,8 @@ func relevant(history []*record) []*record {
 	var kept []*record
 	for _, op := range history {
 		// An unknown write that nobody has seen can always be ordered last, and would only make the search longer.
-		if op.Verdict == "ok" || op.Verdict == "unknown" && op.Kind != "get" && seen[op.Value] {
+		isSeen := seen[op.Value] || op.Kind == "restore"
+		if op.Verdict == "ok" || op.Verdict == "unknown" && op.Kind != "get" && isSeen {
 			kept = append(kept, op)
 		}
 	}
