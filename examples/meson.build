@@ -12,6 +12,7 @@ example_programs = {
   'borrowed_loop': [norikv_user_dep, norikv_testing_user_dep],
   'own_thread': [norikv_user_dep, norikv_testing_user_dep, threads_dep],
   'compare_and_swap': [norikv_user_dep, norikv_testing_user_dep],
+  'claim_jobs': [norikv_user_dep, norikv_testing_user_dep, threads_dep],
   'config_reload': [norikv_user_dep, norikv_testing_user_dep],
   'expiry': [norikv_user_dep, norikv_testing_user_dep, threads_dep],
   'members': [norikv_user_dep, norikv_testing_user_dep],

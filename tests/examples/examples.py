@@ -184,6 +184,10 @@ class Examples(unittest.TestCase):
         """compare_and_swap counts to forty with two clients"""
         self.check("compare_and_swap", r"20 \+ 20 increments: 40", "overtaken [0-9]+ times, none was lost")
 
+    def test_claim_jobs(self):
+        """claim_jobs gives each job one owner among three workers"""
+        self.check("claim_jobs", "30 jobs, 30 successful claims")
+
     def test_expiry(self):
         """expiry returns a value until its time is over"""
         self.check("expiry", "now: alice", "in an hour: expired")

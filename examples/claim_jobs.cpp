@@ -1,0 +1,62 @@
+// Three workers, each with a client of its own, try to claim the same jobs. docs/write-safety.md#claims says what a
+// claim promises.
+#include <chrono>
+#include <future>
+#include <iostream>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include <norikv/blocking.hpp>
+#include <norikv/testing/cluster.hpp>
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr int jobs = 30;
+
+/// Whether this worker owns the job. `worker` must be a name that no other running program has.
+norikv::Result<bool> claim(norikv::blocking::Client& client, const std::string& job, const std::string& worker) {
+  const auto written = client.put(job, worker, {.precondition = norikv::absent});
+  if (written) return true;
+  const norikv::Error& error = written.error();
+  if (error.cause == norikv::ErrorCause::concurrent_write) return false;  // Another worker was first.
+  if (!error.maybe_applied && error.code == norikv::ErrorCode::precondition_failed) return false;
+  if (!error.maybe_applied) return tl::make_unexpected(error);
+
+  // The outcome is unknown. The key shows the owner once this write, and any repair by another worker, has settled.
+  std::this_thread::sleep_for(1500ms);
+  const auto found = client.get(job);
+  if (!found) return tl::make_unexpected(found.error());
+  if (!*found) return tl::make_unexpected(error);  // Nobody has the job, so the caller may try again.
+  return (*found)->value == worker;
+}
+
+/// Returns how many jobs the worker has done.
+int work(const std::string& url, const std::string& worker) {
+  auto client = norikv::blocking::Client::from_url(url).value();
+  int done = 0;
+  for (int job = 0; job < jobs; ++job) {
+    const norikv::Result<bool> is_mine = claim(client, "job/" + std::to_string(job), worker);
+    if (!is_mine) std::cerr << is_mine.error().describe() << '\n';
+    if (is_mine.value_or(false)) ++done;
+  }
+  return done;
+}
+
+}  // namespace
+
+int main() {
+  const auto cluster = norikv::testing::Cluster::start({.profile = norikv::testing::Profile::replicated});
+  if (!cluster) {
+    std::cerr << cluster.error().describe() << '\n';
+    return 1;
+  }
+  std::vector<std::future<int>> workers;
+  for (const char* name : {"worker-1", "worker-2", "worker-3"})
+    workers.push_back(std::async(std::launch::async, work, cluster->plain_url(), name));
+  int done = 0;
+  for (std::future<int>& worker : workers) done += worker.get();
+  std::cout << jobs << " jobs, " << done << " successful claims\n";
+}
