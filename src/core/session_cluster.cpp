@@ -44,7 +44,6 @@ void Session::on_view(WatchId id, wire::LeaderView view, TimePoint now) {
   after_view(now);
   streams_.on_view(*node, now);
   update_readiness(now);
-  openings_.on_view(*node);
   if (OpeningLocks::Node* const locked = locks_.find(*node)) {
     locked->lock.on_view(epoch, now);
     learn_from_lock(*node, *locked, now);  // The first view of a stream may have discarded the record.
@@ -106,10 +105,7 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
 }
 
 /// The node's topology stream is turned off, was refused, or has stayed silent.
-void Session::on_no_views(std::size_t node) {
-  openings_.on_no_stream(node);
-  topology_.shard_knowledge().on_no_stream(node);
-}
+void Session::on_no_views(std::size_t node) { topology_.shard_knowledge().on_no_stream(node); }
 
 void Session::on_possible_restart(std::size_t node, TimePoint now) {
   topology_.on_possible_restart(node, now);

@@ -76,9 +76,6 @@ class Openings {
     }
     return std::nullopt;
   }
-  void on_view(std::size_t node) { nodes_[node].has_sent_view = true; }
-  /// The node's topology stream was refused, or has stayed silent.
-  void on_no_stream(std::size_t node) { nodes_[node].has_failed_stream = true; }
   void forget_waiters() { waiters_.clear(); }
 
   /// Whether a request for the key may open its shard on the node, and other openings come first: one of the same
@@ -91,9 +88,8 @@ class Openings {
   /// Never for a node that sends no views, because the first request for each shard then counts as an opening.
   [[nodiscard]] bool is_full(std::size_t index) const {
     const auto found = nodes_.find(index);
-    if (found == nodes_.end()) return false;
-    const Node& node = found->second;
-    return node.openings.size() >= server::max_openings && (node.has_sent_view || !node.has_failed_stream);
+    if (found == nodes_.end() || found->second.openings.size() < server::max_openings) return false;
+    return shard_knowledge_.has_view(index) || !shard_knowledge_.lacks_stream(index);
   }
   /// When the node's oldest opening was sent.
   [[nodiscard]] std::optional<TimePoint> oldest(std::size_t index) const {
@@ -113,8 +109,6 @@ class Openings {
   struct Node {
     std::map<CallId, TimePoint> openings;  // when each was sent
     std::set<std::pair<TimePoint, OpId>> waiters;
-    bool has_sent_view = false;
-    bool has_failed_stream = false;
   };
 
   [[nodiscard]] static std::uint64_t place_of(std::uint32_t shard, std::size_t node) {
