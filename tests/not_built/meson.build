@@ -15,7 +15,7 @@ optional_tests = [
   [examples_enabled and has_asio, ['Asio adapter'], ['examples'],
    f'it needs @option_prefix@examples=enabled, and an Asio that has coroutines with this compiler'],
   [prometheus_enabled, ['prometheus'], [], f'it needs prometheus-cpp and @option_prefix@prometheus=enabled'],
-  [host_machine.system() == 'linux', ['start script', 'start script safety'], ['deploy'], 'the script needs Linux'],
+  [host_machine.system() == 'linux', ['start script', 'start script safety', 'start script damage'], ['deploy'], 'the script needs Linux'],
   [without_sanitizer, ['exits', 'poll of macos'], [], 'they do not work with a sanitizer'],
   [without_sanitizer and host_machine.system() == 'linux', ['signals'], [], 'it needs Linux and no sanitizer'],
   [get_option('b_sanitize') in ['none', 'undefined'], ['limits'], [], 'this sanitizer needs threads and descriptors of its own'],

@@ -89,7 +89,8 @@ class Outages(Case):
     def setUp(self) -> None:
         if not os.environ.get("NORIKV_SERVER"):
             self.skipTest("NORIKV_SERVER is not set")
-        self.script = self.use(StartScript(NORIKV.parent, shards=2, NORIKV_SERVER=os.environ["NORIKV_SERVER"]))
+        variables = {"NORIKV_SERVER": os.environ["NORIKV_SERVER"], "NORIKV_DAMAGED_DATA": "serve"}
+        self.script = self.use(StartScript(NORIKV.parent, shards=2, **variables))
         self.script.start()
         self.service = self.use(HttpService(f"norikv://{self.script.address}?transport={TRANSPORT}&fail_fast=true"))
 
