@@ -104,8 +104,8 @@ class Client {
   static NORIKV_EXPORT void connect(uv_loop_s* loop, ClientOptions options, ConnectCallback callback);
 
   /// Finds the server's number of shards: reads a few keys, and sees which shards the topology views list afterwards.
-  /// That takes a few seconds, and can create shards (256 MiB of disk each with NoriKV 0.1.0): at most 4 if the number
-  /// is a power of two up to 65,536. Each address must lead to one node, not to a balancer over several. It can
+  /// That takes a few seconds, and can create shards (256 MiB of disk each with NoriKV 0.1.0): all of them if there are
+  /// at most 32, and otherwise a few. Each address must lead to one node, not to a balancer over several. It can
   /// write the lock for opening shards, in which it records the number.
   ///
   /// [loop thread, or while the loop does not run] The search keeps the loop alive, with handles that the application
@@ -306,7 +306,7 @@ class Client {
 
   /// Closes the client. New operations are rejected. Pending ones have `grace` to finish, by default the client's
   /// timeout, and then fail with `closed`. As soon as none is left, every handle, connection and stream is released.
-  /// Before that, a client that holds the lock for opening shards takes up to a second to release it.
+  /// Before that, a client finishes its turn with the lock for opening shards within `grace`, and releases the lock.
   /// After the callback the library no longer touches the loop or its memory. May be called repeatedly: each callback
   /// runs once, and the shortest grace period applies (capped at `max_duration`). Do not resubmit from a callback that
   /// received `closed`: that would loop forever.

@@ -227,7 +227,7 @@ enum class WarningKind : std::uint8_t {
   /// are refused. Reported once.
   shard_count_unchecked,
   /// The client can't take the lock with which clients avoid opening a shard twice, because it lacks the permission,
-  /// shard 0 fails, or no topology messages come. It opens shards all the same. Reported once.
+  /// shard 0 fails, or no topology messages come. It may open shards all the same. Reported once.
   opening_without_lock,
 };
 

@@ -201,7 +201,7 @@ struct ClientOptions {
   /// The nodes: "host:port", "1.2.3.4:7447", "[::1]:7447" or "unix:/path". At least one; no duplicates. Trimmed.
   std::vector<std::string> nodes{};
   /// The server's number of shards, 1 to 1,048,576. It is a hint: the client checks it, and corrects a wrong one with
-  /// a warning. Without it the client finds the number as it works.
+  /// a warning. It is rarely needed, because the first client finds the number and records it on the server.
   std::optional<std::uint32_t> total_shards{};
   /// Default timeout of an operation, including all attempts and queueing.
   Duration timeout = std::chrono::seconds{5};
@@ -231,8 +231,8 @@ struct ClientOptions {
   /// nodes discovered through them, list it. Called often, on the loop's thread: it should be fast and must not call
   /// the client.
   std::function<std::optional<std::string>(std::string_view id, std::string_view address)> address_translator{};
-  /// Relies on `total_shards`, which must be set, without checking it. A wrong number can then lose data. A client
-  /// without `ConnectionOptions::watch_topology` can't check the number either.
+  /// Routes by `total_shards`, which must be set, and never corrects it. In a cluster a wrong number can then lose
+  /// data. A client without `ConnectionOptions::watch_topology` relies on the number in the same way.
   bool pin_shards = false;
   /// Sent in front of every key, so that applications can share a server. It counts towards the limits on sizes.
   /// Results and errors name keys without it. Vectors are not affected.

@@ -63,7 +63,7 @@ export interface ClientOptions {
    * warns. Without a hint the client finds the number.
    */
   totalShards?: number | undefined;
-  /** Relies on `totalShards`, or on `shards` in the URL, without checking it; needs one of them. A wrong number can lose data. */
+  /** Routes by `totalShards`, or by `shards` in the URL, and never corrects it; needs one of them. */
   pinShards?: boolean | undefined;
   /** Milliseconds for each call, retries included; default 5000. */
   timeout?: number | undefined;

@@ -193,8 +193,8 @@ Examples:
 
 inline constexpr const char* count_shards_more =
     R"(Reads a few keys, and sees which shards the server lists afterwards. That takes some seconds, and can
-create shards of 256 MiB each: at most 4 if the number is a power of two. To do it only once:
-  export NORIKV_SHARDS=$(norikv count-shards)
+create shards of 256 MiB each: all of them if there are at most 32, and otherwise a few. The number
+is recorded on the server, where other programs find it.
 --json: {"shards":1024}
 
 Examples:

@@ -46,7 +46,7 @@ std::string name_of(std::string_view option, const Target& target) {
 std::string opening_message(const Error& error, const Target& target) {
   if (target.timeout >= std::chrono::seconds{60}) return error.message;  // the client waits no longer for an opening
   return fmt::format(
-      "{}; the opening is cancelled when this command exits: repeat it with a longer --timeout, up to 60s",
+      "{}; a slow opening is cancelled when this command exits, and needs a longer --timeout, up to 60s",
       error.message);
 }
 
