@@ -54,8 +54,7 @@ bool Combiner::may_combine(const Request& request) { return combines(request, re
 void Combiner::submit(Request&& request, core::Callback&& callback, TimePoint now) {
   if (request.deadline <= now) return session_.submit(std::move(request), std::move(callback), now);  // fails it
   // By its bytes: two keys with the same hash must not be combined.
-  const auto [found, is_new] = keys_.try_emplace(request.conditional ? wire::encode_get(request.conditional->key)
-                                                                     : wire::encode_get_of(*request.payload));
+  const auto [found, is_new] = keys_.try_emplace(request.encode_read_of_key());
   Key& key = found->second;
   const core::OpId id = request.id;
   deadlines_.emplace(request.deadline, id);

@@ -233,4 +233,9 @@ TEST_CASE("Seed 77880: views do not name the leaders of assumed shards") { check
 // The network delivered a view that a cut link had held back, before it reported the end of the outage.
 TEST_CASE("Seed 8175: the end of an outage precedes the node's views") { check_seed(8175); }
 
+// The read that was left for the turn had an empty key, because a queued update has no payload yet.
+TEST_CASE("Seeds 202, 558 and 571: a turn reads the key of an update that has timed out") {
+  for (const std::uint64_t seed : {202U, 558U, 571U}) check_seed(seed);
+}
+
 }  // namespace norikv::simulation_seeds_test

@@ -106,7 +106,7 @@ void Session::leave_read_for_turn(const Operation& op, TimePoint now) {
     const bool is_reachable = node.lock.value() != nullptr || shard_knowledge().has_view(index);
     if (!is_reachable || node.lock.access() != Access::takes || !router_.needs_lock(op, index, now)) continue;
     if (reads_for_turn_.size() < server::max_openings)
-      reads_for_turn_.push_back(add_background_read(op.request().key, wire::encode_get_of(*op.payload()), now));
+      reads_for_turn_.push_back(add_background_read(op.request().key, op.request().encode_read_of_key(), now));
     return;
   }
 }

@@ -92,6 +92,10 @@ struct Request {
   [[nodiscard]] bool only_client_checks() const { return conditional && !(method == wire::Method::put && expected); }
   /// Whether it is a put with `absent`, or an update that has found its key missing.
   [[nodiscard]] bool requires_absence() const { return conditional && method == wire::Method::put && !expected; }
+  /// The payload of a get of the same key. A conditional write has no payload before it has decided.
+  [[nodiscard]] std::string encode_read_of_key() const {
+    return conditional ? wire::encode_get(conditional->key) : wire::encode_get_of(*payload);
+  }
   [[nodiscard]] Place place() const {
     return {wire::is_vector(method) ? vector_lane : lane.value_or(shard), key, ordered_by_key || has_uncertain_lane};
   }

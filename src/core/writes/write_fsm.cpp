@@ -388,8 +388,7 @@ step::Send WriteFsm::enter(Stage stage) {
   stage_ = stage;
   if (stage == Stage::request || get_) return {};
   // An update has no payload before its first round.
-  get_ = std::make_shared<const std::string>(request_.conditional ? wire::encode_get(request_.conditional->key)
-                                                                  : wire::encode_get_of(*request_.payload));
+  get_ = std::make_shared<const std::string>(request_.encode_read_of_key());
   return {};
 }
 
