@@ -151,9 +151,10 @@ Outcome<void> run(const Warm& warm, Format format) {
   if (warm.target.shards && is_too_many(*warm.target.shards)) return refusal(ExitCode::usage, *warm.target.shards);
   Outcome<Target> target = with_reusable_token(warm.target);
   if (!target) return tl::unexpected(std::move(target.error()));
-  write_note(fmt::format("waiting for the server and counting its shards, which opens up to 32; each reserves {} of disk",
-                         disk_text(1)),
-             format);
+  write_note(
+      fmt::format("waiting for the server and counting its shards, which opens up to 32; each reserves {} of disk",
+                  disk_text(1)),
+      format);
   const Outcome<Views> views = await_nodes(*target);
   if (!views) return tl::unexpected(views.error());
   target = with_shards_to_open(*target, *views, format);

@@ -45,9 +45,8 @@ std::string name_of(std::string_view option, const Target& target) {
 
 std::string opening_message(const Error& error, const Target& target) {
   if (target.timeout >= std::chrono::seconds{60}) return error.message;  // the client waits no longer for an opening
-  return fmt::format(
-      "{}; a slow opening is cancelled when this command exits, and needs a longer --timeout, up to 60s",
-      error.message);
+  return fmt::format("{}; a slow opening is cancelled when this command exits, and needs a longer --timeout, up to 60s",
+                     error.message);
 }
 
 std::string_view nodes_option(const Target& target) { return target.base.nodes.empty() ? "--nodes" : "--url"; }

@@ -110,7 +110,7 @@ void ShardKnowledge::on_served(std::size_t index, std::uint64_t key, TimePoint a
   Node& node = node_at(index);
   // A key tells nothing if it is in a listed shard even under the largest number. That is the usual case.
   const std::uint32_t highest = node.evidence.highest().value_or(0);
-  const std::uint32_t most = node.has_total ? total_ : proven_.most;
+  const std::uint32_t most = node.has_total || trusts_total(node) ? std::min(proven_.most, total_) : proven_.most;
   const bool may_tell = most > highest + 1 && !node.evidence.is_full() && jump_hash(key, most) > highest;
   if (may_tell || (search_ && key == search_->key)) node.evidence.on_served(key, asked, now);
 }
@@ -314,8 +314,7 @@ bool ShardKnowledge::finds_open(std::size_t index, std::uint32_t shard, std::uin
 std::optional<ShardOfKey> ShardKnowledge::locate(std::size_t index, std::uint64_t key) const {
   const Node& node = node_at(index);
   if (has_proven_total(index)) return ShardOfKey{jump_hash(key, total_), total_};
-  if (trusts_total(node) && !has_view(index))
-    return ShardOfKey{jump_hash(key, total_), total_, node.record() == total_};
+  if (trusts_total(node)) return ShardOfKey{jump_hash(key, total_), total_, node.record() == total_};
   const std::uint32_t most =
       std::min(proven_numbers(node).most, node.evidence.most().value_or(ShardSearch::max_shards));
   const std::uint32_t shard = jump_hash(key, most);

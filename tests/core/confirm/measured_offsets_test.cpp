@@ -162,6 +162,7 @@ TEST_CASE("A measurement that is stopped removes what it has written") {
 
 TEST_CASE("Without a proven number of shards, a measurement waits until views prove the shard of the key") {
   World world{GENERATE(GivenShards{}, GivenShards{2}, GivenShards{.number = 2, .is_pinned = true})};
+  world.shards.on_lock(0, std::nullopt, true);
   world.show({0, 1});
   const MeasuredOffsets::Question question = world.question(14);
   CHECK(world.author_of(question) == Author::pending);

@@ -189,13 +189,13 @@ TEST_CASE("An update that was lost is written again as it was decided, if the ke
 TEST_CASE("Equal bytes with a larger index difference are another client's, and the update starts another round") {
   Confirming script;
   for (std::uint64_t index = 2; index <= 4; ++index) {  // the client learns the difference
-    const auto first = script.update(0, store_more);
+    const auto first = script.update(0, store_more, {}, "key");
     script.before(found("", index - 1));
     script.acknowledge(index);
     script.read_back(found("+", index));
     CHECK(first.succeeded());
   }
-  const auto second = script.update(0, store_more);
+  const auto second = script.update(0, store_more, {}, "key");
   script.before(found("+", 4));
   script.acknowledge(5);
   script.read_back(found("++", 6));
@@ -359,7 +359,7 @@ TEST_CASE("A lost put of the existing value does not affect the index difference
 TEST_CASE("The same bytes of an earlier write are somebody else's, and no update after that is applied twice") {
   Confirming script;
   const auto raise = [&](std::uint64_t before, std::uint64_t acknowledged, std::uint64_t found_as) {
-    auto update = script.update(0, store_more);
+    auto update = script.update(0, store_more, {}, "key");
     script.before_after_delay(found("", before));
     script.acknowledge(acknowledged);
     script.read_back(found("+", found_as));

@@ -485,9 +485,11 @@ TEST_CASE("A client that goes on writing is told of a wrong number of shards too
   for (int second = 0; second < 4; ++second) {
     for (int i = 0; i < 10; ++i) {
       script.put(9);
-      for (const OnWire& request : script.unanswered())
+      while (!script.quiet()) {
+        const OnWire request = script.unanswered().front();
         script.answer(request,
                       request.method == a_put ? written(static_cast<std::uint64_t>(second * 10 + i + 1)) : missing());
+      }
       script.wait(100ms);
     }
     script.claims(0, {0});
