@@ -44,7 +44,8 @@ void Session::on_view(WatchId id, wire::LeaderView view, TimePoint now) {
   after_view(now);
   streams_.on_view(*node, now);
   update_readiness(now);
-  if (OpeningLocks::Node* const locked = locks_.find(*node)) {
+  // The lock needs the epoch before the first operation, which would otherwise wait for the next view.
+  if (OpeningLocks::Node* const locked = locks_.is_used() ? &locks_.at(*node) : locks_.find(*node)) {
     locked->lock.on_view(epoch, now);
     learn_from_lock(*node, *locked, now);  // The first view of a stream may have discarded the record.
     resume_lock_waiters(*locked);          // The view may list their shards.
