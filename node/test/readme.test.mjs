@@ -4,7 +4,6 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { get, request } from 'node:http';
-import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 
@@ -195,34 +194,27 @@ test('the tracing of the README reports a call', { skip: !(await import('node:di
   assert.match(await outputOf('tracingChannel', start, "await client.get('key');"), /^get [\d.]+ undefined\n$/);
 });
 
-async function freePort() {
-  const free = createServer().listen(0, '127.0.0.1');
-  await once(free, 'listening');
-  const { port } = free.address();
-  await once(free.close(), 'close');
-  return port;
-}
+// The service chooses its own port, because another process could take one that was found free beforehand.
+const listening = "await new Promise((resolve) => server.once('listening', resolve)); const { port } = server.address();";
 
 const needsFetch = { skip: support.onHost.skip && "Node's own fetch can't connect under Wine" };
 
 test('the service of the README stores a setting and sends it', needsFetch, async () => {
-  const port = await freePort();
-  const browser = `
-    await new Promise(setImmediate);
-    await fetch('http://127.0.0.1:${port}/theme', { method: 'PUT', body: '"dark"' });
-    const { body } = await fetch('http://127.0.0.1:${port}/theme');
+  const browser = `${listening}
+    const theme = 'http://127.0.0.1:' + port + '/theme';
+    await fetch(theme, { method: 'PUT', body: '"dark"' });
+    const { body } = await fetch(theme);
     process.stdout.write((await body.getReader().read()).value, () => process.exit());`;
-  assert.equal(await outputOf('createServer', '', browser, { NORIKV_URL: url, PORT: `${port}`, NODE_NO_WARNINGS: '1' }), 'data: "dark"\n\n');
+  assert.equal(await outputOf('createServer', '', browser, { NORIKV_URL: url, PORT: '0', NODE_NO_WARNINGS: '1' }), 'data: "dark"\n\n');
 });
 
 /** Starts the service of the README for the test `t`. `after` runs in its process, and can use its `client`. */
 async function service(t, target, after = '') {
-  const port = await freePort();
-  const text = `${programWith('createServer')}\n${after}\nsetImmediate(() => console.log('listening'));`;
-  const env = { ...process.env, NORIKV_URL: target, PORT: `${port}` };
+  const text = `${programWith('createServer')}\n${after}\n${listening} console.log(String(port));`;
+  const env = { ...process.env, NORIKV_URL: target, PORT: '0' };
   const child = spawn(process.execPath, ['--input-type=module', '-e', text], { env, stdio: ['ignore', 'pipe', 'inherit'] });
   t.after(() => child.kill('SIGKILL'));
-  await once(child.stdout, 'data');
+  const port = Number(String(await once(child.stdout, 'data')));
   return { child, address: `http://127.0.0.1:${port}` };
 }
 
