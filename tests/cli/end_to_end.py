@@ -588,8 +588,7 @@ class Watch(Case):
                     self.assertRegex(watch.line(), r"\A\d+ now: ")
                     watch.line_with(f"{server.addresses[0]} up")
                     self.assertEqual(run("put", *server.options, "hello", "v")[0], 0)
-                    shard = run("shard", "--shards", "4", "hello")[1].decode().split()[-1]
-                    self.assertIn(f"-> {server.addresses[0]}", watch.line_with(f"shard {shard}: "))
+                    self.assertIn(f"no leader -> {server.addresses[0]}", watch.line_with(" change: shard"))
                     with Lateness() as lateness:
                         code, seconds, stderr = watch.end(with_signal)
                     self.assertEqual((code, stderr), (0, ""))
@@ -702,7 +701,7 @@ class Status(Case):
         """status waits for the leader of a new shard"""
         with serving() as server:
             self.assertEqual(run("put", *server.options, "hello", "v")[0], 0)
-            self.assertEqual(len(self.status(0, *server.options)["nodes"][0]["leads"]), 2)
+            self.assertEqual(len(self.status(0, *server.options)["nodes"][0]["leads"]), 4)
 
     def test_wrong_shards(self):
         """status ends with 1 if the server has more shards than --shards"""
@@ -739,7 +738,7 @@ class Status(Case):
         with serving() as server, Running("status", "--watch", "--json", *STATUS_TIMEOUT, *server.options) as watch:
             self.assertTrue(json.loads(watch.line())["well"])
             self.assertEqual(run("put", *server.options, "hello", "v")[0], 0)
-            self.assertEqual(json.loads(watch.line())["unused"], 2)
+            watch.line_with('"unused":0')
             server.end(signal.SIGTERM)
             self.assertIn(server.addresses[0], json.loads(watch.line_with('"well":false'))["problems"][0])
             self.assertEqual(watch.end(signal.SIGINT)[0], 0)
@@ -942,7 +941,7 @@ class Serve(Case):
                 watch.line_with(" up")
                 code, _, stderr = run("put", "hello", "v", "--nodes", nodes)
                 self.assertEqual((code, stderr), (0, ""))
-                watch.line_with("shard 309: ")  # its shard of 1024, and no warning
+                watch.line_with(" 309: no leader -> ")  # its shard of 1024, and no warning
                 self.assertEqual(watch.end(signal.SIGINT)[2], "")
 
 

@@ -13,10 +13,13 @@ ClientOptions impatient(const Cluster& cluster) {
   return options;
 }
 
+/// A turn opens all shards, so this server has only one besides shard 0.
+Cluster start_with_two_shards() { return start({.total_shards = 2, .election = 5ms, .opening = 400ms}); }
+
 /// Reads several keys of shard 1 at once.
 void read_shard(Guest& guest) {
   std::vector<GetOutcome> reads;
-  for (const std::string& key : keys_of(1, 5)) guest->get(key, reads.emplace_back().callback());
+  for (const std::string& key : keys_of(1, 5, 2)) guest->get(key, reads.emplace_back().callback());
   REQUIRE(guest.wait(reads));
   for (const GetOutcome& read : reads) CHECK(ended(read) == "ok");
 }
@@ -24,7 +27,7 @@ void read_shard(Guest& guest) {
 }  // namespace
 
 TEST_CASE("A shard is opened once for each start of its node, also if that exceeds attempt_timeout") {
-  Cluster cluster = start({.election = 5ms, .opening = 400ms});
+  Cluster cluster = start_with_two_shards();
   Guest guest{impatient(cluster)};
   REQUIRE(guest.ready());
   read_shard(guest);
@@ -38,10 +41,10 @@ TEST_CASE("A shard is opened once for each start of its node, also if that excee
 }
 
 TEST_CASE("An opening goes on when its operation is cancelled") {
-  const Cluster cluster = start({.election = 5ms, .opening = 400ms});
+  const Cluster cluster = start_with_two_shards();
   Guest guest{impatient(cluster)};
   const GetOutcome first;
-  Operation operation = guest->get(key_of(1), first.callback());
+  Operation operation = guest->get(key_of(1, 2), first.callback());
   REQUIRE(guest.loop().run_until([&] { return cluster.counters().openings == 1; }));
   operation.cancel();
   read_shard(guest);

@@ -1,6 +1,7 @@
 #include <norikv/testing/proxy.hpp>
 
 #include "client/guest.hpp"
+#include "util/own_keys.hpp"
 
 // These take real time: the proof of a number needs two views, and a quarter of a second.
 namespace norikv::client_shard_number_test {
@@ -27,12 +28,24 @@ bool finds(Guest& guest, std::uint32_t shards) {
   return guest.loop().run_until(is_found, 60s);
 }
 
+/// A test cluster begins with a record of its number, so its clients would have no hint to check.
+Cluster start_without_record(const ClusterConfig& config) {
+  Cluster cluster = start(config);
+  ClientOptions options = cluster.client_options();
+  options.connection.watch_topology = false;
+  options.writes.confirm = Confirm::never;
+  REQUIRE(Guest{options}.remove(std::string{util::lock_key}));
+  return cluster;
+}
+
 }  // namespace
 
 TEST_CASE("A client stores everything and opens each shard once, whatever its hint, and warns of a wrong one") {
-  const Cluster cluster = start({.total_shards = 7, .election = 5ms, .view_interval = 50ms, .opening = 50ms});
+  const ClusterConfig config{.total_shards = 7, .election = 5ms, .view_interval = 50ms, .opening = 50ms};
+  const bool has_record = GENERATE(true, false);
+  const Cluster cluster = has_record ? start(config) : start_without_record(config);
   const auto hint = GENERATE(as<std::optional<std::uint32_t>>{}, std::nullopt, 1, 2, 7, 16);
-  CAPTURE(hint);
+  CAPTURE(has_record, hint);
   Guest guest{{.nodes = cluster.addresses(), .total_shards = hint, .writes = each_write_mode()}};
   store(guest, 100);
   REQUIRE(finds(guest, 7));
@@ -41,7 +54,7 @@ TEST_CASE("A client stores everything and opens each shard once, whatever its hi
 }
 
 TEST_CASE("The reads that check a hint use up no fault of the test cluster, and are not counted there") {
-  Cluster cluster = start({.total_shards = 64, .profile = Profile::replicated, .view_interval = 20ms});
+  Cluster cluster = start_without_record({.total_shards = 64, .profile = Profile::replicated, .view_interval = 20ms});
   Guest guest{cluster};
   REQUIRE(guest.get("key"));
   const testing::Fault fault = cluster.reply_with(testing::replies::unavailable(), {.times = 1});
@@ -53,7 +66,7 @@ TEST_CASE("The reads that check a hint use up no fault of the test cluster, and 
 }
 
 TEST_CASE("Checking a hint uses up no answer of a proxy") {
-  const Cluster cluster = start({.total_shards = 64, .election = 5ms, .view_interval = 20ms});
+  const Cluster cluster = start_without_record({.total_shards = 64, .election = 5ms, .view_interval = 20ms});
   testing::Proxy proxy = testing::Proxy::start(cluster.addresses().front()).value();
   Guest guest{{.nodes = {proxy.address()}, .total_shards = 64}};
   REQUIRE(guest.get("key"));
@@ -65,7 +78,7 @@ TEST_CASE("Checking a hint uses up no answer of a proxy") {
 }
 
 TEST_CASE("A client warns once if it can't check its hint, because topology streams or reads are refused") {
-  Cluster cluster = start({.total_shards = 64, .election = 5ms, .view_interval = 20ms});
+  Cluster cluster = start_without_record({.total_shards = 64, .election = 5ms, .view_interval = 20ms});
   const testing::Method refused = GENERATE(testing::Method::watch, testing::Method::get);
   const testing::Fault fault = cluster.reply_with({.status = 7, .message = "denied"}, {.method = refused});
   ClientOptions options = cluster.client_options();

@@ -155,7 +155,7 @@ type ErrorCode = norikv.ErrorCode;
 (value: 'INVALID_ARGUMENT' | 'CLOSED' | 'CANCELLED' | 'DEADLINE_EXCEEDED' | 'OVERLOADED' | 'UNAVAILABLE' | 'NOT_LEADER' | 'PRECONDITION_FAILED' | 'PROTOCOL' | 'NOT_SUPPORTED' | 'SERVER_ERROR' | 'THROTTLED' | 'PERMISSION_DENIED' | 'UNAUTHENTICATED' | 'NOT_FOUND' | 'ALREADY_EXISTS' | 'OUT_OF_RANGE' | 'ABORTED' | 'DATA_LOSS' | 'UNKNOWN'): norikv.ErrorCode => value;
 
 type ErrorReason = norikv.ErrorReason;
-(value: 'connection_refused' | 'no_connection' | 'proxy_answer' | 'no_leader' | 'leader_lost' | 'shard_opening' | 'wrong_shard_count' | 'writes_dropped' | 'write_unconfirmed' | 'busy_key' | 'busy_shard' | 'loop_blocked' | 'shard_count_unknown' | 'slow_loop' | 'concurrent_write' | 'read_denied'): norikv.ErrorReason => value;
+(value: 'connection_refused' | 'no_connection' | 'proxy_answer' | 'no_leader' | 'leader_lost' | 'shard_opening' | 'wrong_shard_count' | 'writes_dropped' | 'write_unconfirmed' | 'busy_key' | 'busy_shard' | 'loop_blocked' | 'shard_count_unknown' | 'slow_loop' | 'concurrent_write' | 'read_denied' | 'rival_leaders'): norikv.ErrorReason => value;
 
 type KeyEvent<Value = Buffer> = { key: Bytes; } & ({ change: 'current'; before: Entry<Value> | null; after: Entry<Value> | null; error?: undefined; } | { change: 'created'; before: null; after: Entry<Value>; error?: undefined; } | { change: 'updated'; before: Entry<Value>; after: Entry<Value>; error?: undefined; } | { change: 'removed'; before: Entry<Value>; after: null; error?: undefined; } | ({ change: 'invalid'; error: SyntaxError & { key: Bytes; }; } & LastState<Value>) | ({ change: 'interrupted'; error: NorikvError; } & LastState<Value>) | ({ change: 'resumed'; error?: undefined; } & LastState<Value>));
 <Value,>(value: KeyEvent<Value>): norikv.KeyEvent<Value> => value;
@@ -356,7 +356,7 @@ interface Latency { count: number; mean: number; p50: number; p99: number; max: 
 (value: Latency): norikv.Latency => value;
 (key: keyof Latency): keyof norikv.Latency => key;
 
-interface Stats { succeeded: number; failed: number; attempts: number; retries: number; replacedWritesRepeated: number; replacedWritesGivenUp: number; pending: number; queued: number; reads: Latency; writes: Latency; queueTime: Latency; nodes: { address: string; health: NodeHealth; inFlight: number; }[]; }
+interface Stats { succeeded: number; failed: number; attempts: number; retries: number; replacedWritesRepeated: number; replacedWritesGivenUp: number; overwritesDetected: number; overwritesRepaired: number; pending: number; queued: number; reads: Latency; writes: Latency; queueTime: Latency; nodes: { address: string; health: NodeHealth; inFlight: number; }[]; }
 (value: Stats): norikv.Stats => value;
 (key: keyof Stats): keyof norikv.Stats => key;
 

@@ -77,7 +77,7 @@ TEST_CASE("The metrics of a real client are those of docs/metrics-reference.md")
     CHECK(metric.labels.erase("client") == 1);  // ours
   }
   const std::map<std::string, Promise> documented = promised();
-  CHECK(documented.size() == 38);
+  CHECK(documented.size() == 40);
   for (const auto& [name, metric] : documented) {
     INFO(name);
     REQUIRE(exported.count(name) == 1);

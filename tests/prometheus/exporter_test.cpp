@@ -225,7 +225,7 @@ TEST_CASE("Each family is there once, also before anything has happened, and the
   for (std::string line; std::getline(lines, line);) {
     if (line.starts_with("# TYPE ")) ++types[line.substr(7, line.find(' ', 7) - 7)];
   }
-  CHECK(types.size() == 38);
+  CHECK(types.size() == 40);
   for (const auto& [name, times] : types) {
     INFO(name);
     CHECK(times == 1);
