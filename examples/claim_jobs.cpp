@@ -48,14 +48,10 @@ int work(const std::string& url, const std::string& worker) {
 }  // namespace
 
 int main() {
-  const auto cluster = norikv::testing::Cluster::start({.profile = norikv::testing::Profile::replicated});
-  if (!cluster) {
-    std::cerr << cluster.error().describe() << '\n';
-    return 1;
-  }
+  const auto cluster = norikv::testing::Cluster::start({.profile = norikv::testing::Profile::replicated}).value();
   std::vector<std::future<int>> workers;
   for (const char* name : {"worker-1", "worker-2", "worker-3"})
-    workers.push_back(std::async(std::launch::async, work, cluster->plain_url(), name));
+    workers.push_back(std::async(std::launch::async, work, cluster.plain_url(), name));
   int done = 0;
   for (std::future<int>& worker : workers) done += worker.get();
   std::cout << jobs << " jobs, " << done << " successful claims\n";
