@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 
 import { copy } from './buffers';
 import type { Calls } from './calls';
-import { copyKey, typeError, wrongType } from './checks';
+import { copyKey, isBytes, typeError, wrongType } from './checks';
 import type { Codec } from './codec';
 import { bound } from './context';
 import { BulkError, type BulkResult, messageOf, NorikvError, toError, unsent } from './errors';
@@ -15,6 +15,9 @@ import { setImmediate } from './timers';
 const batchEntries = 256;
 const batchBytes = 1024 * 1024;
 
+// As `BulkOptions::max_failures` in the library.
+const defaultMaxFailures = 10_000;
+
 // Passed in place of an invalid entry. It exceeds the limit of 1,024 bytes, so the add-on fails it unsent and
 // keeps the indexes, the progress and `maxFailures` right.
 const invalidKey = ' '.repeat(1025);
@@ -22,6 +25,9 @@ const invalidKey = ' '.repeat(1025);
 /** One `putMany` or `removeMany`: feeds the add-on, which does the pacing, and converts its result. */
 export class Bulk {
   readonly #source: OpenSource;
+  readonly #maxFailures: number;
+  /** The remaining batches of a collection, with the next one last. A lazy source has none. */
+  readonly #encoded: Bytes[][] | undefined;
   #first: Promise<Bytes[]> | undefined;
   #exhausted = false;
   #ended = false;
@@ -35,16 +41,18 @@ export class Bulk {
   constructor(private readonly method: 'putMany' | 'removeMany', source: Source<unknown>,
               private readonly codec: Codec, private readonly options: Omit<PutManyOptions, 'encoding'>) {
     this.#source = open(method === 'putMany' ? 'entries' : 'keys', source);
+    this.#maxFailures = options.maxFailures ?? defaultMaxFailures;
+    if (this.#source.isCollection) this.#encoded = this.#encodeAll().reverse();
     // Begun at once, as by `for await`: until then a stream's errors are uncaught, and readline drops its lines.
     if (this.#source.waits) this.#first = this.#read();
   }
 
   async run(calls: Calls): Promise<BulkResult> {
-    const { ttl, repeatable, maxFailures } = this.options;
+    const { ttl, repeatable } = this.options;
     const ask = bound((supply: Supply) => void this.#answer(supply));
     const progress = this.options.progress && bound((numbers: BulkProgress) => this.#report(numbers));
     const ended = await calls.run(calls.unlimited, '', 0, this.options, (timeout, id) =>
-      calls.native[this.method](ask, { timeout, ttl, repeatable, maxFailures, progress }, id),
+      calls.native[this.method](ask, { timeout, ttl, repeatable, maxFailures: this.#maxFailures, progress }, id),
     ).catch((stopped): NativeBulkResult => ({ succeeded: 0, failed: [], notTried: [], taken: 0, stopped }));
     await this.#release();
 
@@ -65,12 +73,37 @@ export class Bulk {
   }
 
   async #answer(supply: Supply): Promise<void> {
-    const batch = this.#first ?? this.#read();
+    const batch = this.#encoded ? this.#takeEncoded(this.#encoded) : (this.#first ?? this.#read());
     this.#first = undefined;
     supply(await batch);
   }
 
-  /** The next batch; empty at the end. */
+  /** Encodes a collection, up to the invalid entry that will stop the call. More errors could fill the heap. */
+  #encodeAll(): Bytes[][] {
+    let batch: Bytes[] = [];
+    let bytes = 0;
+    const batches = [batch];
+    for (let index = 0; this.#invalid.size < this.#maxFailures; index += 1) {
+      const { done, value } = this.#source.next() as IteratorResult<unknown>;
+      if (done) break;
+      if (batch.length >= 2 * batchEntries || bytes >= batchBytes) {
+        batch = [];
+        bytes = 0;
+        batches.push(batch);
+      }
+      bytes += this.#append(batch, index, value);
+    }
+    return batches;
+  }
+
+  /** The next batch of a collection; empty at the end. */
+  #takeEncoded(batches: Bytes[][]): Bytes[] {
+    this.#batch = this.#thrown ? [] : (batches.pop() ?? []);
+    this.#taken += this.#batch.length / 2;
+    return this.#batch;
+  }
+
+  /** The next batch of a lazy source; empty at the end. */
   async #read(): Promise<Bytes[]> {
     const batch: Bytes[] = [];
     const { waits } = this.#source;
@@ -82,7 +115,7 @@ export class Bulk {
         const next = this.#source.next();
         const { done, value } = waits ? await next : (next as IteratorResult<unknown>);
         if (done || this.#ended) this.#exhausted = true;
-        else bytes += this.#append(batch, value);
+        else bytes += this.#append(batch, this.#taken++, value);
       }
     } catch (cause) {
       this.#exhausted = true;
@@ -92,22 +125,21 @@ export class Bulk {
   }
 
   /** Appends an entry's key and value, and returns their size. */
-  #append(batch: Bytes[], entry: unknown): number {
-    const index = this.#taken++;
+  #append(batch: Bytes[], index: number, entry: unknown): number {
     const puts = this.method === 'putMany';
     const given: unknown = puts && Array.isArray(entry) ? entry[0] : entry;
     try {
       if (puts && !Array.isArray(entry)) throw wrongType('an entry', 'an array of key and value', entry);
       if (puts && (entry as unknown[]).length > 2)
         throw typeError('an entry must have only a key and a value; options apply to the whole call');
-      this.#source.check?.(index, entry);
-      // A generator may reuse its buffer for the next entry of the batch.
+      // The program may change its buffers before the batch is sent.
       const key = copyKey(given);
       const value = puts ? copy(this.codec.encode('value', (entry as unknown[])[1])) : '';
       batch.push(key, value);
       return key.length + value.length;
     } catch (cause) {
-      this.#invalid.set(index, { key: given, error: new NorikvError(unsent('INVALID_ARGUMENT', messageOf(cause)), { cause }) });
+      const error = new NorikvError(unsent('INVALID_ARGUMENT', messageOf(cause)), { cause });
+      this.#invalid.set(index, { key: isBytes(given) ? copy(given) : given, error });
       batch.push(invalidKey, '');
       return invalidKey.length;
     }

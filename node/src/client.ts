@@ -147,9 +147,9 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   }
 
   /**
-   * Stores any number of entries. It takes a shallow copy of an array, a Map or a Set at once. It reads their objects and
-   * bytes, and any other source, as it proceeds. Entries of one key keep their order. Unless all succeed, it rejects
-   * with a `BulkError`, whose `result` lists those that failed or were not tried.
+   * Stores any number of entries. It encodes and copies an array, a Map or a Set during the call, and reads a generator
+   * or a stream as it proceeds. Entries of one key keep their order. Unless all succeed, it rejects with a `BulkError`,
+   * whose `result` lists those that failed or were not tried.
    */
   putMany(entries: Source<readonly [Bytes, unknown]>, options: JsonOptions<PutManyOptions>): Promise<BulkResult>;
   putMany(entries: Source<readonly [Bytes, InputOf<Default>]>, options?: BufferOptions<PutManyOptions>): Promise<BulkResult>;

@@ -5,20 +5,18 @@ import { isMap, isSet, isUint8Array } from 'node:util/types';
 
 import { checkIterable, kindOf, typeError } from './checks';
 import type { Source } from './options';
-import { Snapshot } from './snapshot';
 
 /** The opened source of a bulk call. */
 export interface OpenSource {
   /** Whether `next` returns promises. */
   waits: boolean;
+  /** Whether the items are in memory already, where the program may change them after the call. */
+  isCollection: boolean;
   next(): IteratorResult<unknown> | Promise<IteratorResult<unknown>>;
   /** Ends a source that is not exhausted. A stream ends even while `next` is pending; a generator only after that. */
   release(): unknown;
-  /** Throws if the item with this index can no longer be written as it was given. */
-  check?(index: number, item: unknown): void;
 }
 
-/** The iterators of what is in memory already, where the program may clear it after the call. */
 const collectionIterators = ['Array', 'Map', 'Set', 'URLSearchParams', 'Headers', 'FormData'].map((name) => `${name} Iterator`);
 
 /** Throws a TypeError that mentions `name` for what is no source of whole items. */
@@ -35,19 +33,13 @@ export function open(name: 'keys' | 'entries', source: Source<unknown>): OpenSou
     else if (isReadline(source)) source.close();
     return iterator.return?.();
   };
-  return { waits: true, next: () => iterator.next(), release };
+  return { waits: true, isCollection: false, next: () => iterator.next(), release };
 }
 
 function openIterable(source: Iterable<unknown>): OpenSource {
-  if (Array.isArray(source) || isMap(source) || isSet(source)) return openCollection(source);
   const iterator = source[Symbol.iterator]();
-  if (collectionIterators.includes(kindOf(iterator))) return openCollection({ [Symbol.iterator]: () => iterator });
-  return { waits: false, next: () => iterator.next(), release: () => iterator.return?.() };
-}
-
-function openCollection(collection: Iterable<unknown>): OpenSource {
-  const snapshot = new Snapshot(collection);
-  return { waits: false, next: () => snapshot.items.next(), release: () => {}, check: (index, item) => snapshot.check(index, item) };
+  const isCollection = Array.isArray(source) || isMap(source) || isSet(source) || collectionIterators.includes(kindOf(iterator));
+  return { waits: false, isCollection, next: () => iterator.next(), release: () => iterator.return?.() };
 }
 
 function openWebStream(name: string, source: ReadableStream<unknown>): OpenSource {
@@ -63,7 +55,7 @@ function openWebStream(name: string, source: ReadableStream<unknown>): OpenSourc
     }
     return result as IteratorResult<unknown>;
   };
-  return { waits: true, next, release };
+  return { waits: true, isCollection: false, next, release };
 }
 
 /** Whether the bytes are text with a line break. Other bytes may be a binary key. */

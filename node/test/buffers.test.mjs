@@ -36,7 +36,7 @@ test('queued puts from one refilled buffer store their own keys and values', asy
   assert.deepEqual(await client.getMany(names), names);
 });
 
-test('every method but a bulk write uses the key that it was given', async (t) => {
+test('every method uses the key that it was given', async (t) => {
   const client = prefixed(t, 'key:');
   const stored = (call) => call.then(() => client.get('key'));
   const calls = [
@@ -46,6 +46,8 @@ test('every method but a bulk write uses the key that it was given', async (t) =
     [(key) => stored(client.put(key, 'new')), 'new'],
     [(key) => client.put(key, 'new', { ifAbsent: true }).catch((error) => `${error.key}`), 'key'],
     [(key) => stored(client.remove(key)), null],
+    [(key) => stored(client.putMany([[key, 'new']])), 'new'],
+    [(key) => stored(client.removeMany([key])), null],
     [(key) => stored(client.update(key, () => 'new')), 'new'],
     [(key) => Promise.resolve(client.watchKey(key)).then((events) => events.next()).then(({ value }) => value.after?.value), 'old'],
   ];
@@ -114,29 +116,42 @@ test('a bulk call opens a lazy iterable once, and does not read it at the call',
   assert.equal((await call).succeeded, 1);
 });
 
-test('an entry of a collection fails if its bytes are detached before they are read', async (t) => {
-  const client = prefixed(t, 'detached:');
-  for (const sourceOf of [(pairs) => pairs, (pairs) => new Map(pairs)]) {
-    const [key, value, removed] = ['key', 'value', 'removed'].map(bytesOf);
-    const calls = [client.putMany(sourceOf([['a', bytesOf('kept')], [key, ''], ['b', value]])), client.removeMany(new Set([removed]))];
-    for (const bytes of [key, value, removed]) detach(bytes);
-    const errors = await Promise.all(calls.map(support.failure));
-    assert.deepEqual(errors.map(({ result }) => result.failed.map(({ index }) => index)), [[1, 2], [0]]);
-    assert.match(errors[0].message, /detached/);
-    assert.deepEqual(await client.getMany(['a', 'b', '']), ['kept', null, null]);
+test('putMany stores what the pairs, objects and bytes of a collection held at the call', async (t) => {
+  const keys = Array.from({ length: 300 }, (_, index) => `${index}`);
+  const kinds = [['json', () => ({ hits: 7 }), (value) => { value.hits = 0; }, '{"hits":7}'],
+    ['buffer', () => bytesOf('wiped'), wipe, 'wiped'], ['buffer', () => bytesOf('detached'), detach, 'detached']];
+  const sources = [(pairs) => pairs, (pairs) => new Map(pairs), (pairs) => new Set(pairs).values()];
+  for (const [encoding, make, change, expected] of kinds) {
+    for (const [index, sourceOf] of sources.entries()) {
+      const client = prefixed(t, `${expected}/${index}:`);
+      const pairs = keys.map((key) => [key, make()]);
+      const stored = client.putMany(sourceOf(pairs), { encoding });
+      for (const pair of pairs) {
+        change(pair[1]);
+        pair[0] = 'another key';
+      }
+      await stored;
+      assert.deepEqual(await client.getMany(keys), keys.map(() => expected), `${sourceOf}`);
+    }
   }
 });
 
-test('putMany needs little heap besides its collection', async (t) => {
+test('an invalid entry is listed with the key that it had at the call', async (t) => {
+  const key = bytesOf('key');
+  const call = prefixed(t, 'listed:').putMany([[key, 5]]);
+  wipe(key);
+  assert.equal(`${(await support.failure(call)).result.failed[0].key}`, 'key');
+});
+
+test('putMany needs little heap besides a collection of strings', async (t) => {
   const { code, output } = await support.run(`
     import { Client } from 'norikv';
     const client = new Client(JSON.parse(process.argv[2]));
     const heap = () => { gc(); return process.memoryUsage().heapUsed; };
-    const pairs = (value) => Array.from({ length: 100_000 }, (_, index) => ['key' + index, value()]);
-    const sources = [[pairs(() => 'text')], [new Map(pairs(() => 'text'))], [pairs(() => ({ id: 1 })), 'json'], [pairs(() => Buffer.from('bytes'))]];
-    console.log(JSON.stringify(sources.map(([source, encoding]) => {
+    const pairs = () => Array.from({ length: 100_000 }, (_, index) => ['key' + index, 'text']);
+    console.log(JSON.stringify([pairs(), new Map(pairs())].map((source) => {
       const before = heap();
-      client.putMany(source, { encoding });
+      client.putMany(source);
       return (heap() - before) / 100_000;
     })));
     process.exit();`, { nodes: await support.silentNode(t) }, ['--expose-gc']);

@@ -51,6 +51,23 @@ test('an invalid entry fails alone', async (t) => {
   assert.deepEqual(error.result.failed.map(({ index, key }) => [index, key]), [[1, 'b'], [2, 'cd'], [3, binary]]);
 });
 
+test('a collection is not encoded beyond maxFailures invalid entries, whose errors would fill the heap', async (t) => {
+  let encoded = 0;
+  const invalid = { toJSON: () => { encoded += 1; } };
+  const entries = Array.from({ length: 1000 }, (_, index) => [`${index}`, invalid]);
+  const error = await support.failure(support.client(t, options).putMany(entries, { encoding: 'json', maxFailures: 3 }));
+  assert.deepEqual([encoded, error.stopped, error.result.failed.length, error.result.taken], [3, true, 3, 3]);
+});
+
+test('a collection that a dead cluster has stopped lists each entry before `taken`', async (t) => {
+  const entries = Array.from({ length: 50_000 }, (_, index) => [`${index}`, '']);
+  const client = support.client(t, { nodes: await support.silentNode(t) });
+  const { result } = await support.failure(client.putMany(entries, { timeout: 100 }));
+  const listed = [...result.failed, ...result.notTried].sort((a, b) => a.index - b.index);
+  assert.ok(result.taken < entries.length);
+  assert.deepEqual(listed.map(({ key }) => key), entries.slice(0, result.taken).map(([key]) => key));
+});
+
 test('what a source or progress throws is the cause, and the entries before it are written', async (t) => {
   const client = support.client(t, options);
   const mine = new Error('mine');
