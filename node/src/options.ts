@@ -93,7 +93,7 @@ export interface ClientOptions {
   /**
    * How many calls may wait in the client's queue, beside those in flight. A further call that would have to wait ends
    * with `OVERLOADED`, and is not sent. A `getMany` is up to 1,024 calls; bulk writes are not queued. The default is one
-   * call for every 4.5 KiB of Node's heap limit, shared by the clients of a thread.
+   * call for every 4.5 KiB of Node's old space, shared by the clients of a thread.
    */
   maxQueuedCalls?: number | undefined;
   /**

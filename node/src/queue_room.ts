@@ -1,7 +1,7 @@
 import { totalmem } from 'node:os';
-import { getHeapStatistics } from 'node:v8';
 
 import { type NativeError, unsent } from './errors';
+import { oldGenerationLimit } from './heap';
 
 /** One limit of the queue, and how much of it is taken. */
 class Limit {
@@ -12,14 +12,6 @@ class Limit {
     const message = `the client's queue is full (${option} is ${max}), so the call was not sent`;
     this.refusal = { ...unsent('OVERLOADED', message), advice: 'retry_later' };
   }
-}
-
-/** The bytes of the heap that can hold long-lived objects. V8 reports only their sum with the young generation. */
-function oldGenerationLimit(): number {
-  const total = getHeapStatistics().heap_size_limit;
-  const largestYoung = (Number.parseInt(process.versions.node, 10) > 22 ? 192 : 48) * 2 ** 20;
-  // On a small machine, the young generation is smaller too.
-  return Math.max(total - largestYoung, total / 4);
 }
 
 /** The memory of the machine, or of the container if that has less. */

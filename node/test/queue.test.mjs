@@ -92,6 +92,29 @@ test('by default the queues of all clients together fit the heap and the memory'
   }
 });
 
+test('the default queue does not count a larger young generation as room', async (t) => {
+  const nodes = await support.silentNode(t);
+  const limitWith = async (flags, NODE_OPTIONS = '') => {
+    const { code, output } = await support.run(`
+      import { Client } from 'norikv';
+      const client = new Client({ ...JSON.parse(process.argv[2]), timeout: 600_000 });
+      let refusal;
+      for (let call = 0; refusal === undefined; call += 1) {
+        client.put('key' + call, '').catch((error) => { refusal = error; });
+        if (call % 1000 === 0) await new Promise(setImmediate);
+      }
+      console.log(refusal.message.match(/maxQueuedCalls is (\\d+)/)[1]);
+      process.exit();`, { nodes }, flags, 600_000, { NODE_OPTIONS });
+    assert.equal(code, 0, output);
+    return Number(output);
+  };
+  const old = '--max-old-space-size=128';
+  const fitting = 128 * 2 ** 20 / 4096;  // the calls get at most half of the old generation, and each takes 2 KiB
+  assert.ok(await limitWith([old, '--max-semi-space-size=128']) <= fitting);
+  assert.ok(await limitWith([], `${old} --max_semi_space_size=100`) <= fitting);
+  assert.ok(await limitWith(['--max-heap-size=320', '--max-semi-space-size=64'], '--max-semi-space-size=1') <= fitting);
+});
+
 test('by default a burst of puts may have more bytes than the heap', async () => {
   const ended = await support.run(`
     process.constrainedMemory = () => 600_000_000;
