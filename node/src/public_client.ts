@@ -9,8 +9,8 @@ import type { TracedCall } from './tracing';
 
 /**
  * A client of one cluster. It connects automatically, and keeps the process alive only while calls are pending. A
- * limited number of calls are in flight. The rest are queued, without a limit unless `maxQueuedCalls` or
- * `maxQueuedBytes` is set. `Default` is the client's option `encoding`.
+ * limited number of calls are in flight. The rest are queued, up to `maxQueuedCalls` and `maxQueuedBytes`, whose
+ * defaults fit the memory. `Default` is the client's option `encoding`.
  */
 export interface Client<in out Default extends DefaultEncoding = 'buffer'> extends Implementation<Default> {}
 
