@@ -32,7 +32,8 @@ Subcommand count_shards_entry(CLI::App& program) {
   own.add_timeout(app, "How long to wait for a node; the search may take 60s [5s]");
   own.add_json(app);
   own.add_security(app);
-  return {&app, own, [=](const Settings& settings) -> Command { return CountShards{settings.target(own)}; }};
+  return {&app, own,
+          [=](const Settings& settings) -> Command { return CountShards{settings.target(own, KeyUse::none)}; }};
 }
 
 Subcommand watch_entry(CLI::App& program) {
@@ -42,7 +43,7 @@ Subcommand watch_entry(CLI::App& program) {
   own.add_shards(app);
   own.add_json(app);
   own.add_security(app);
-  return {&app, own, [=](const Settings& settings) -> Command { return Watch{settings.target(own)}; }};
+  return {&app, own, [=](const Settings& settings) -> Command { return Watch{settings.target(own, KeyUse::none)}; }};
 }
 
 Subcommand status_entry(CLI::App& program) {
@@ -57,7 +58,7 @@ Subcommand status_entry(CLI::App& program) {
   own.add_json(app);
   own.add_security(app);
   return {&app, own, [=](const Settings& settings) -> Command {
-            Status status{settings.target(own, timeout), is_given(watch)};
+            Status status{settings.target(own, KeyUse::none, timeout), is_given(watch)};
             status.target.base.key_prefix.clear();  // it would move the key that is read out of shard 0
             return status;
           }};
@@ -205,7 +206,7 @@ Subcommand warm_entry(CLI::App& program) {
   own.add_no_progress(app);
   own.add_security(app);
   return {&app, own, [=](const Settings& settings) -> Command {
-            Warm warm{settings.target(own, timeout), is_given(many)};
+            Warm warm{settings.target(own, KeyUse::none, timeout), is_given(many)};
             warm.target.base.key_prefix.clear();  // it would move the keys that are read to other shards
             warm.target.base.fail_fast = false;   // its job is to wait
             return warm;

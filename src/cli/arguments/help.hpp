@@ -13,8 +13,9 @@ A key or value that begins with a dash goes after `--`:
   norikv put -- -key -value
 TIME is a number and its unit: 500ms, 30s, 2m, 12h, 7d.
 
-The other options override the parts of a URL. The number of shards is found while the command
-works. A given number is a hint that is checked, unless the URL has pin_shards=true.)";
+The other options override the parts of a URL, but --nodes replaces all of NORIKV_URL. It is
+refused if that would drop a key prefix, TLS or a token. The number of shards is found while the
+command works. A given number is a hint that is checked, unless the URL has pin_shards=true.)";
 
 inline constexpr const char* examples = R"(  norikv serve &
   norikv put user:alice hello

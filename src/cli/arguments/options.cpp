@@ -15,6 +15,21 @@ ClientOptions checked_url(std::string_view source, std::string_view url) {
   return checked(source, options_from_url(url).map_error([](const Error& error) { return error.message; }));
 }
 
+/// Without these settings of the URL, a command would use other keys, or use them with less protection.
+void check_nothing_is_dropped(const ClientOptions& of_url, KeyUse keys) {
+  const char* dropped = nullptr;
+  if (keys == KeyUse::prefixed && !of_url.key_prefix.empty()) {
+    dropped = "key prefix";
+  } else if (of_url.tls) {
+    dropped = "TLS settings";
+  } else if (of_url.tokens.source != nullptr) {
+    dropped = "token";
+  }
+  if (dropped == nullptr) return;
+  throw UsageError{fmt::format(
+      "--nodes would drop the {} of NORIKV_URL: give a whole URL with --url, or unset the variable", dropped)};
+}
+
 }  // namespace
 
 CLI::Option* add_text(CLI::App& app, const std::string& name, const char* type, const std::string& help) {
@@ -95,18 +110,20 @@ std::optional<std::uint32_t> Settings::shards(const SharedOptions& own) const {
 }
 
 /// Options come before variables, so a command with --nodes takes nothing from NORIKV_URL.
-std::optional<Settings::Found> Settings::url(const SharedOptions& own) const {
+std::optional<Settings::Found> Settings::url(const SharedOptions& own, KeyUse keys) const {
   std::optional<Found> url = look_up(own.url, program_.url, "--url", "NORIKV_URL");
   const std::optional<Found> nodes = look_up(own.nodes, program_.nodes, "--nodes", "NORIKV_NODES");
   if (!url || !nodes) return url;
   const bool is_option = url->source == "--url";
   if (is_option == (nodes->source == "--nodes"))
     throw UsageError{fmt::format("{} and {} both name a cluster: give one of them", url->source, nodes->source)};
-  return is_option ? url : std::nullopt;
+  if (is_option) return url;
+  check_nothing_is_dropped(checked_url(url->source, url->text), keys);
+  return std::nullopt;
 }
 
 Shard Settings::placement(const SharedOptions& own) const {
-  const std::optional<Found> found = url(own);
+  const std::optional<Found> found = url(own, KeyUse::prefixed);
   ClientOptions options = found ? checked_url(found->source, found->text) : ClientOptions{};
   if (!found || is_given(own.shards) || is_given(program_.shards)) options.total_shards = shards(own);
   if (!options.total_shards) {
@@ -118,9 +135,9 @@ Shard Settings::placement(const SharedOptions& own) const {
   return {{}, false, *options.total_shards, options.key_prefix};
 }
 
-Target Settings::target(const SharedOptions& own, std::optional<Duration> timeout) const {
+Target Settings::target(const SharedOptions& own, KeyUse keys, std::optional<Duration> timeout) const {
   Target target{{"127.0.0.1:7447"}, "the default"};
-  const std::optional<Found> address = url(own);
+  const std::optional<Found> address = url(own, keys);
   if (address) target.base = checked_url(address->source, address->text);
   target.shards = target.base.total_shards;
   target.timeout = timeout.value_or(target.base.timeout);

@@ -65,6 +65,9 @@ struct SharedOptions {
   static SharedOptions all(CLI::App& app);
 };
 
+/// Whether a command uses the user's keys, to which a URL's key prefix applies.
+enum class KeyUse : std::uint8_t { prefixed, none };
+
 /// Resolves shared options. In order of precedence: after the subcommand, before it, environment variable, default.
 /// A URL takes the place of the variables and the defaults.
 class Settings {
@@ -74,7 +77,8 @@ class Settings {
 
   [[nodiscard]] std::optional<std::uint32_t> shards(const SharedOptions& own) const;
   /// `timeout` is the default of a command that gives --timeout a meaning of its own; it overrides that of the URL.
-  [[nodiscard]] Target target(const SharedOptions& own, std::optional<Duration> timeout = {}) const;
+  [[nodiscard]] Target target(const SharedOptions& own, KeyUse keys = KeyUse::prefixed,
+                              std::optional<Duration> timeout = {}) const;
   /// What `shard` needs: the number of shards and the key prefix.
   [[nodiscard]] Shard placement(const SharedOptions& own) const;
   [[nodiscard]] const SharedOptions& program() const { return program_; }
@@ -84,7 +88,7 @@ class Settings {
     std::string source;
     std::string text;
   };
-  [[nodiscard]] std::optional<Found> url(const SharedOptions& own) const;
+  [[nodiscard]] std::optional<Found> url(const SharedOptions& own, KeyUse keys) const;
   void secure(Target& target, const SharedOptions& own) const;
   [[nodiscard]] std::optional<Found> look_up(const CLI::Option* own, const CLI::Option* program, const char* name,
                                              const char* variable) const;

@@ -9,6 +9,7 @@
 #include <norikv/version.hpp>
 
 #include "support/catch.hpp"
+#include "support/folder.hpp"
 
 namespace norikv::arguments_test {
 
@@ -102,11 +103,39 @@ TEST_CASE("a URL gives the options, and the other options override its parts") {
 }
 
 TEST_CASE("an option that names a cluster overrides both variables, and two of a kind are refused") {
-  const Variables both{{"NORIKV_URL", "u:1?key_prefix=p"}, {"NORIKV_NODES", "n:1"}};
+  const Variables both{{"NORIKV_URL", "u:1?timeout=2s&shards=4"}, {"NORIKV_NODES", "n:1"}};
   CHECK(parsed<Get>({"get", "k", "--url", "a:1"}, both).target.nodes == Words{"a:1"});
-  CHECK(parsed<Get>({"get", "k", "--nodes", "a:1"}, both).target.base.key_prefix.empty());
+  CHECK(parsed<Get>({"get", "k", "--nodes", "a:1"}, both).target.nodes == Words{"a:1"});
   CHECK(contains(complaint({"get", "k"}, both), "NORIKV_URL and NORIKV_NODES"));
   CHECK(contains(complaint({"--url", "a:1", "get", "k", "--nodes", "a:1"}), "--url and --nodes"));
+}
+
+TEST_CASE("--nodes is refused if it would drop the key prefix, TLS or the token of NORIKV_URL") {
+  const test::Folder folder;
+  folder.write("token", "secret\n");
+  const std::string with_token = "u:1?token_in_plaintext=true&token_file=" + folder.path("token");
+  for (const auto& [url, dropped] : {std::pair<std::string, std::string>{"u:1?key_prefix=p", "key prefix"},
+                                     {"norikvs://u:1", "TLS settings"},
+                                     {with_token, "token"}}) {
+    CAPTURE(url);
+    const Variables variables{{"NORIKV_URL", url}};
+    const std::string start = "--nodes would drop the " + dropped + " of NORIKV_URL";
+    CHECK(complaint({"del", "k", "--nodes", "a:1"}, variables).starts_with(start));
+    CHECK(complaint({"--nodes", "a:1", "import", "-"}, variables).starts_with(start));
+    CHECK(complaint({"--nodes", "a:1", "shard", "k", "--shards", "4"}, variables).starts_with(start));
+  }
+}
+
+TEST_CASE("--nodes is refused beside an invalid NORIKV_URL, which may be meant to have a key prefix") {
+  CHECK(complaint({"del", "k", "--nodes", "a:1"}, {{"NORIKV_URL", "u:1?keyprefix=p"}}).starts_with("NORIKV_URL: "));
+}
+
+TEST_CASE("a command that uses no keys accepts --nodes beside a key prefix, but not beside TLS") {
+  for (const char* command : {"status", "warm", "watch", "count-shards"}) {
+    CAPTURE(command);
+    CHECK(parse({command, "--nodes", "a:1"}, {{"NORIKV_URL", "u:1?key_prefix=p"}}).has_value());
+    CHECK(contains(complaint({command, "--nodes", "a:1"}, {{"NORIKV_URL", "norikvs://u:1?key_prefix=p"}}), "TLS"));
+  }
 }
 
 TEST_CASE("shard takes the number and the prefix from a URL, and status ignores prefix and timeout") {
