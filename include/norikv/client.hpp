@@ -121,9 +121,9 @@ class Client {
 
   NORIKV_EXPORT Client(Client&&) noexcept;
   NORIKV_EXPORT Client& operator=(Client&&) noexcept;
-  /// Closes with no grace period. On a borrowed loop it starts the close and returns; run the loop until `uv_run`
-  /// returns 0, or pending callbacks never run. With an owned loop it joins the loop's thread, or detaches it when
-  /// called on that thread.
+  /// Closes with no grace period, unless `close` was called: that close keeps its grace period. On a borrowed loop it
+  /// returns at once; run the loop until `uv_run` returns 0, or pending callbacks never run. With an owned loop it
+  /// waits for the close and joins the loop's thread, or detaches that thread when called on it.
   NORIKV_EXPORT ~Client();
 
   /// Stores `value` under `key`. Both are copied before the call returns and may hold any bytes. The callback receives

@@ -4,6 +4,7 @@
 #include <norikv/vectors.hpp>
 #include <norikv/watch.hpp>
 
+#include <atomic>
 #include <utility>
 
 #include "client/client_core.hpp"
@@ -26,6 +27,7 @@ void fail_closed(UniqueFunction<void(Outcome)>& callback, std::size_t keys = 1) 
 struct Client::Impl {
   std::shared_ptr<detail::ClientCore> core;
   std::unique_ptr<loop::LoopThread> thread;  // null on a borrowed loop
+  std::atomic<bool> close_was_called{false};
 
   ~Impl() {
     if (core->forked()) {
@@ -34,7 +36,9 @@ struct Client::Impl {
       static_cast<void>(new std::shared_ptr<detail::ClientCore>(std::move(core)));
       return;
     }
-    core->close(Duration{0}, {});
+    // The shortest grace period applies, so the longest one leaves an earlier close as it is. The call is still needed
+    // if the application has closed the client's handles since then.
+    core->close(close_was_called ? max_duration : Duration{0}, {});
     if (thread != nullptr) thread->join();  // callbacks may still use the core, so destroy it after the join
   }
 };
@@ -209,7 +213,10 @@ void Client::drain(ScopeOptions options, Task callback) {
 void Client::drain(Task callback) { drain({}, std::move(callback)); }
 
 void Client::close(CloseOptions options, Task callback) {
-  if (impl_ != nullptr) return impl_->core->close(options.grace, std::move(callback));
+  if (impl_ != nullptr) {
+    impl_->close_was_called = true;
+    return impl_->core->close(options.grace, std::move(callback));
+  }
   if (callback) callback();
 }
 

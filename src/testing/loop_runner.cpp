@@ -12,8 +12,9 @@ namespace {
 
 /// How often the condition is checked while the loop is idle: it may depend on another thread.
 constexpr std::uint64_t idle_check = 2;  // milliseconds
-/// A client closes within milliseconds; the rest is for a busy machine. A leaked active handle is reported this late.
-constexpr Duration closing_limit = std::chrono::seconds{5};
+/// A closing client with default options takes up to 5 s for its grace period, and a second to release the lock. The
+/// rest is for a busy machine. A leaked active handle is reported this late.
+constexpr Duration closing_limit = std::chrono::seconds{10};
 
 [[noreturn]] void fail(const char* what, int error) {
   std::fprintf(stderr, "norikv::testing::LoopRunner: %s: %s\n", what, uv_strerror(error));

@@ -189,12 +189,60 @@ TEST_CASE("The default grace period is the client's timeout") {
   CHECK(ended(read) == "closed");
 }
 
-TEST_CASE("Destroying a client cuts the default grace period short") {
+TEST_CASE("Destroying a client on a borrowed loop does not shorten its close") {
+  const Cluster cluster = start({.election = 50ms});
+  Guest guest{{.nodes = cluster.addresses(), .total_shards = 4, .timeout = 30s}};
+  const PutOutcome written;
+  guest->put(key_of(1), "value", written.callback());
+  guest->close();
+  { const Client gone = std::move(guest.client()); }
+  CHECK_FALSE(written.came());
+  REQUIRE(guest.loop().run_until_idle(30s));
+  CHECK(ended(written) == "ok");
+  CHECK(cluster.stored(key_of(1)) == "value");
+}
+
+TEST_CASE("Destroying or replacing a client with its own loop waits for its close") {
+  const Cluster cluster = start({.election = 50ms});
+  const ClientOptions options{.nodes = cluster.addresses(), .total_shards = 4, .timeout = 30s};
+  const PutOutcome written;
+  bool closed = false;
+  std::optional<Client> client = made(create(options));
+  client->put(key_of(1), "value", written.callback());
+  client->close([&] { closed = true; });
+  if (GENERATE(false, true)) {
+    *client = made(create(options));
+  } else {
+    client.reset();
+  }
+  CHECK(closed);
+  CHECK(ended(written) == "ok");
+  CHECK(cluster.stored(key_of(1)) == "value");
+}
+
+TEST_CASE("The close of a client goes on after the client was destroyed on its own thread") {
+  const Cluster cluster = start({.election = 50ms});
+  std::optional<Client> client = made(create({.nodes = cluster.addresses(), .total_shards = 4, .timeout = 30s}));
+  const PutOutcome written;
+  const ReadyOutcome closed;
+  std::promise<void> posted;
+  client->post([&] {
+    posted.get_future().wait();  // the client must outlive the call of `post`
+    client->put(key_of(1), "value", written.callback());
+    client->close([tell = closed.callback()]() mutable { tell({}); });
+    client.reset();
+  });
+  posted.set_value();
+  REQUIRE(closed.wait());
+  CHECK(ended(written) == "ok");
+}
+
+TEST_CASE("Destroying a client does not lengthen its close") {
   const Cluster cluster = start({.election = 60s});
   Guest guest{{.nodes = cluster.addresses(), .total_shards = 4, .timeout = 60s}};
   const GetOutcome read;
   guest->get(key_of(1), read.callback());
-  guest->close();
+  guest->close({.grace = 10ms});
   { const Client gone = std::move(guest.client()); }
   REQUIRE(guest.loop().run_until_idle());
   CHECK(ended(read) == "closed");

@@ -33,7 +33,7 @@ class LoopRunner {
   /// `Client::ref`.
   [[nodiscard]] NORIKV_EXPORT bool run_until_idle(Duration limit = std::chrono::seconds{10});
 
-  /// Runs the loop until it is idle, for at most 5 s, so that destroyed clients finish closing. Then closes the loop.
+  /// Runs the loop until it is idle, for at most 10 s, so that destroyed clients finish closing. Then closes the loop.
   /// The result names the handles that were left, one line each; empty = a clean loop.
   [[nodiscard]] NORIKV_EXPORT std::vector<std::string> close();
 
