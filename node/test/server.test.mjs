@@ -34,6 +34,13 @@ test('a server can be restarted at its address, and close removes its folder', a
   assert.equal(existsSync(server.folder), false);
 });
 
+test('the options and URLs of a test cluster permit no larger entries than those of production', async (t) => {
+  const cluster = await serve();
+  t.after(cluster.close);
+  for (const target of [cluster.options, cluster.url, cluster.plainUrl])
+    await assert.rejects(support.client(t, target).put('key', 'x'.repeat(200_000)), { code: 'INVALID_ARGUMENT' });
+});
+
 test('a server and its folder end with a program that does not close it', { timeout: 60_000 }, async (t) => {
   const { code, output } = await support.run(`
     import { startServer } from 'norikv/testing';

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <cstdio>
+#include <cstdlib>
 #include <deque>
 #include <mutex>
 #include <utility>
@@ -62,6 +64,14 @@ Result<void> check(const ClusterConfig& config) {
       });
 }
 
+/// Ends the process unless `number` is below `count`. A test would ignore a result, and pass without its fault.
+void require_existing(const char* method, const char* kind, std::uint32_t number, std::uint32_t count) {
+  if (number < count) return;
+  std::fprintf(stderr, "norikv::testing::Cluster::%s: there is no %s %u; the %ss are numbered 0 to %u\n", method, kind,
+               number, kind, count - 1);
+  std::abort();
+}
+
 }  // namespace
 
 struct Cluster::Impl {
@@ -84,11 +94,14 @@ struct Cluster::Impl {
     engine.stop(node);
     servers[node].kill();
   }
-  [[nodiscard]] bool has(NodeIndex node) const noexcept { return node < config.nodes; }
+  void require_node(const char* method, NodeIndex node) const { require_existing(method, "node", node, config.nodes); }
+  void require_shard(const char* method, std::uint32_t shard) const {
+    require_existing(method, "shard", shard, config.total_shards);
+  }
 
   template <class Undo>
   static Fault fault(const std::shared_ptr<Impl>& self, Undo undo, FaultBook::Hits hits = {});
-  static Fault inject(const std::shared_ptr<Impl>& self, Requests requests, FaultEffect effect);
+  static Fault inject(const std::shared_ptr<Impl>& self, const char* method, Requests requests, FaultEffect effect);
   static Fault falsify_views(const std::shared_ptr<Impl>& self, NodeIndex node, ViewFault fault);
 
   ClusterConfig config;
@@ -138,7 +151,6 @@ ClientOptions Cluster::client_options() const {
   ClientOptions options;
   options.nodes = addresses();
   options.total_shards = impl_->config.total_shards;
-  options.limits.entry_bytes = max_key_size + max_value_size;  // this cluster never replays a log
   return options;
 }
 
@@ -156,14 +168,19 @@ std::optional<std::string> Cluster::stored(std::string_view key) const { return 
 
 std::optional<std::uint32_t> Cluster::leader(std::uint32_t shard) const { return impl_->engine.leader(shard); }
 
-bool Cluster::move_leader(std::uint32_t shard, std::uint32_t node) { return impl_->engine.move_leader(shard, node); }
+bool Cluster::move_leader(std::uint32_t shard, std::uint32_t node) {
+  impl_->require_shard("move_leader", shard);
+  impl_->require_node("move_leader", node);
+  return impl_->engine.move_leader(shard, node);
+}
 
 void Cluster::stop(std::uint32_t node) {
-  if (impl_->has(node)) impl_->stop(node);
+  impl_->require_node("stop", node);
+  impl_->stop(node);
 }
 
 bool Cluster::restart(std::uint32_t node) {
-  if (!impl_->has(node)) return false;
+  if (node >= impl_->config.nodes) return false;
   const std::lock_guard lock(impl_->lifecycle);
   if (impl_->servers[node].running()) return true;
   // Restart the engine first, so that the node answers as soon as the port is open.
@@ -180,14 +197,17 @@ Result<void> Cluster::set_tls(ServerTls tls) {
 void Cluster::require_tokens(std::optional<RequiredTokens> tokens) { impl_->access.require(std::move(tokens)); }
 
 void Cluster::freeze(std::uint32_t node) {
-  if (impl_->has(node)) impl_->engine.freeze(node);
+  impl_->require_node("freeze", node);
+  impl_->engine.freeze(node);
 }
 
 void Cluster::thaw(std::uint32_t node) {
-  if (impl_->has(node)) impl_->engine.thaw(node);
+  impl_->require_node("thaw", node);
+  impl_->engine.thaw(node);
 }
 
 void Cluster::set_member(std::string_view id, MemberState state, std::optional<std::uint32_t> reporter) {
+  if (reporter) impl_->require_node("set_member", *reporter);
   impl_->engine.set_member(std::string{id}, state, reporter);
 }
 
@@ -199,7 +219,9 @@ Fault Cluster::Impl::fault(const std::shared_ptr<Impl>& self, Undo undo, FaultBo
                                                            }}));
 }
 
-Fault Cluster::Impl::inject(const std::shared_ptr<Impl>& self, Requests requests, FaultEffect effect) {
+Fault Cluster::Impl::inject(const std::shared_ptr<Impl>& self, const char* method, Requests requests,
+                            FaultEffect effect) {
+  if (requests.node) self->require_node(method, *requests.node);
   auto hits = std::make_shared<std::atomic<std::uint64_t>>(0);
   const FaultId id = self->faults.add(std::move(requests), std::move(effect), hits);
   return fault(
@@ -207,30 +229,32 @@ Fault Cluster::Impl::inject(const std::shared_ptr<Impl>& self, Requests requests
 }
 
 Fault Cluster::delay(Duration time, Requests requests) {
-  return Impl::inject(impl_, std::move(requests), DelayRequest{time});
+  return Impl::inject(impl_, "delay", std::move(requests), DelayRequest{time});
 }
 
 Fault Cluster::read_slowly(Duration pause, Requests requests) {
-  return Impl::inject(impl_, std::move(requests), ReadLate{pause});
+  return Impl::inject(impl_, "read_slowly", std::move(requests), ReadLate{pause});
 }
 
 Fault Cluster::drop_connection(Moment moment, Requests requests) {
-  return Impl::inject(impl_, std::move(requests), DropConnection{moment});
+  return Impl::inject(impl_, "drop_connection", std::move(requests), DropConnection{moment});
 }
 
-Fault Cluster::compress_replies(Requests requests) { return Impl::inject(impl_, std::move(requests), CompressReply{}); }
+Fault Cluster::compress_replies(Requests requests) {
+  return Impl::inject(impl_, "compress_replies", std::move(requests), CompressReply{});
+}
 
 Fault Cluster::reply_with(ScriptedReply reply, Requests requests) {
-  return Impl::inject(impl_, std::move(requests), std::move(reply));
+  return Impl::inject(impl_, "reply_with", std::move(requests), std::move(reply));
 }
 
 Fault Cluster::drop_writes(std::uint32_t shard) {
+  impl_->require_shard("drop_writes", shard);
   impl_->engine.drop_writes(shard);
   return Impl::fault(impl_, [shard](Impl& impl) { impl.engine.keep_writes(shard); });
 }
 
 Fault Cluster::Impl::falsify_views(const std::shared_ptr<Impl>& self, NodeIndex node, ViewFault fault) {
-  if (!self->has(node)) return Impl::fault(self, [](Impl&) {});
   self->engine.falsify_views(node, [&](ViewFaults& active) { active.push_back(fault); });
   return Impl::fault(self, [node, fault](Impl& impl) {
     impl.engine.falsify_views(node, [&](ViewFaults& active) {
@@ -240,15 +264,17 @@ Fault Cluster::Impl::falsify_views(const std::shared_ptr<Impl>& self, NodeIndex 
 }
 
 Fault Cluster::set_epoch_back(std::uint32_t node, std::uint64_t by) {
+  impl_->require_node("set_epoch_back", node);
   return Impl::falsify_views(impl_, node, {by, {}, {}});
 }
 
 Fault Cluster::claim_id(std::uint32_t node, std::uint32_t other) {
+  impl_->require_node("claim_id", node);
   return Impl::falsify_views(impl_, node, {0, node_id(node), node_id(other)});
 }
 
 Fault Cluster::isolate(std::uint32_t node, Isolation how) {
-  if (!impl_->has(node)) return Impl::fault(impl_, [](Impl&) {});
+  impl_->require_node("isolate", node);
   const std::lock_guard lock(impl_->lifecycle);
   impl_->servers[node].isolate(how);
   return Impl::fault(impl_, [node, how](Impl& impl) {
@@ -258,11 +284,13 @@ Fault Cluster::isolate(std::uint32_t node, Isolation how) {
 }
 
 void Cluster::go_away(std::uint32_t node) {
-  if (impl_->has(node)) impl_->servers[node].go_away();
+  impl_->require_node("go_away", node);
+  impl_->servers[node].go_away();
 }
 
 void Cluster::end_streams(std::uint32_t node) {
-  if (impl_->has(node)) impl_->engine.end_streams(node);
+  impl_->require_node("end_streams", node);
+  impl_->engine.end_streams(node);
 }
 
 Cluster::Counters Cluster::counters() const { return impl_->engine.counters(); }

@@ -18,7 +18,9 @@ TEST_CASE("A get brings the version of the put before it") {
 
 TEST_CASE("Values of many sizes come back whole") {
   const Cluster cluster = start();
-  Guest guest{cluster};
+  ClientOptions options = cluster.client_options();
+  options.limits.entry_bytes = max_key_size + max_value_size;
+  Guest guest{options};
   for (const std::size_t size : {1u, 127u, 128u, 16383u, 16384u, 100000u, 524288u}) {
     const std::string value(size, static_cast<char>('a' + size % 26));
     REQUIRE(ended(guest.put("key-" + std::to_string(size), value)) == "ok");

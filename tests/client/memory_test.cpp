@@ -71,7 +71,9 @@ TEST_CASE("A flood of 1,000,000 puts of 1 MiB against a blocked loop: bounded me
   // The bound is LimitOptions::bytes for accepted puts, plus one callback per rejected put. The mailbox is an array
   // that doubles, and needs 1.5 times its size while it grows: allow 250 bytes for each entry of 150.
   const Cluster cluster = start();
-  Guest guest{cluster};
+  ClientOptions options = cluster.client_options();
+  options.limits.entry_bytes = max_key_size + max_value_size;
+  Guest guest{options};
   REQUIRE(ended(guest.ready()) == "ok");
   constexpr int count = memory_is_ours ? 1'000'000 : 20'000;
   constexpr double bound = 64.0 * 1024 * 1024 + count * 250.0;

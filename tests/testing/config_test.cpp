@@ -96,6 +96,10 @@ TEST_CASE("The options for a client name the nodes and the shards") {
   CHECK(options.total_shards == 7);
 }
 
+TEST_CASE("The options for a client permit no larger entries than those of production") {
+  CHECK(Cluster::start().value().client_options().limits.entry_bytes == LimitOptions{}.entry_bytes);
+}
+
 TEST_CASE("A seeded value is read back, in both profiles") {
   for (const ClusterConfig& config : {instant(), replicated()}) {
     Fixture on(config);

@@ -123,13 +123,12 @@ TEST_CASE("A node comes back on its port while clients keep trying to reach it")
   for (std::thread& client : clients) client.join();
 }
 
-TEST_CASE("Stop and restart may be called twice, and for a node that does not exist") {
+TEST_CASE("Stop and restart may be called twice, and a node that does not exist does not restart") {
   Fixture on(instant());
   on.cluster.stop(0);
   on.cluster.stop(0);
   CHECK(on.cluster.restart(0));
   CHECK(on.cluster.restart(0));
-  on.cluster.stop(7);
   CHECK_FALSE(on.cluster.restart(7));
   CHECK(eventually([&] { return on.node().get("key").ok(); }));
 }

@@ -124,7 +124,8 @@ struct ClusterConfig {
   Duration opening{0};
 };
 
-/// A running cluster. [any thread] Stops when it is destroyed.
+/// A running cluster. [any thread] Stops when it is destroyed. A fault, or another change, that names a node or shard
+/// which does not exist prints a message and aborts the process, because the test would pass without its fault.
 class Cluster {
  public:
   /// Error: `invalid_argument` naming the field, or `unavailable` when a port is taken (it names the port).
@@ -136,7 +137,7 @@ class Cluster {
   /// "127.0.0.1:port" of each node, in order.
   [[nodiscard]] NORIKV_EXPORT std::vector<std::string> addresses() const;
   [[nodiscard]] NORIKV_EXPORT const ClusterConfig& config() const noexcept;
-  /// Client options for this cluster: its nodes, its shard count, and `LimitOptions::entry_bytes` at its maximum.
+  /// Default options with the cluster's nodes and number of shards.
   [[nodiscard]] NORIKV_EXPORT ClientOptions client_options() const;
   /// "norikv://127.0.0.1:port,...?shards=N", for `Client::from_url`. Append further parameters with "&".
   [[nodiscard]] NORIKV_EXPORT std::string url() const;
@@ -159,8 +160,7 @@ class Cluster {
 
   /// Stops a node as if its process were killed: connections break and the port is closed. Profile norikv: its data is
   /// kept, put versions restart at 1, and TTLs are lost. Profile replicated: its shards elect new leaders after
-  /// `election`. Blocks until the port is closed and the node has fully stopped. No effect on a stopped or unknown
-  /// node.
+  /// `election`. Blocks until the port is closed and the node has fully stopped. No effect on a stopped node.
   NORIKV_EXPORT void stop(std::uint32_t node);
   /// Restarts a stopped node on its port, with the current certificates and tokens. It accepts connections when this
   /// returns. Returns false if the port is taken or the node does not exist; true if the node was already running.
@@ -177,8 +177,7 @@ class Cluster {
   NORIKV_EXPORT void set_member(std::string_view id, MemberState state, std::optional<std::uint32_t> reporter = {});
 
   // Faults. Each lasts until the returned object is healed or destroyed. Several may be active at once: delays add up,
-  // and among faults that determine the reply the oldest matching one wins, so faults with `times` apply in sequence. A
-  // fault on a nonexistent node has no effect.
+  // and among faults that determine the reply the oldest matching one wins, so faults with `times` apply in sequence.
 
   /// Delays the processing of each matching request. Later requests are not blocked by it.
   [[nodiscard]] NORIKV_EXPORT Fault delay(Duration time, Requests requests = {});
