@@ -53,7 +53,7 @@ class UrlText {
 /// space at its end, or something like `;timeout=`. Percent-encoding gives any prefix.
 ///
 /// Error: `invalid_argument`, naming the part or parameter that is wrong, or whose file can't be read. It quotes no
-/// value, because that might be a secret.
+/// value, because that might be a secret, except the path of a CA or certificate file.
 [[nodiscard]] NORIKV_EXPORT Result<ClientOptions> options_from_url(UrlText url);
 
 }  // namespace norikv

@@ -13,6 +13,7 @@
 #include "platform/errors.hpp"
 #include "platform/files.hpp"
 #include "url/parse.hpp"
+#include "util/file_name.hpp"
 
 // The public functions that take a URL: they add what depends on files and on this build.
 namespace norikv {
@@ -42,8 +43,10 @@ std::optional<Error> check_files(const TlsOptions& tls) {
   for (const PemParameter& parameter : pem_parameters) {
     const std::string& path = (tls.*parameter.pem).file;
     if (path.empty()) continue;
-    if (const int error = platform::check_readable(path); error != 0)
-      return client::invalid(url::about(parameter.name) + ": can't read the file: " + platform::error_text(error));
+    if (const int error = platform::check_readable(path); error != 0) {
+      const std::string name = parameter.pem == &TlsOptions::key ? "the file" : util::certificate_file_name(path);
+      return client::invalid(url::about(parameter.name) + ": can't read " + name + ": " + platform::error_text(error));
+    }
     std::error_code ignored;
     if (std::filesystem::is_other(platform::to_path(path), ignored)) can_read_twice = false;
   }

@@ -105,7 +105,7 @@ TEST_CASE("While its token file is gone, a client names that error after a refus
   CHECK(ended(guest.get("key")) == "ok");
 }
 
-TEST_CASE("The error for a file of a URL names the parameter, and not the path, which might be a secret") {
+TEST_CASE("The error for a file of a URL names the parameter, and not a text that might be a secret") {
   const Folder folder;
   folder.write("text", "no certificate\n");
   const std::string start = "norikvs://unix:" + folder.path("socket");
@@ -116,6 +116,15 @@ TEST_CASE("The error for a file of a URL names the parameter, and not the path, 
         "URL parameter tls_ca: it holds no certificate in the PEM format");
   CHECK(error_of(start + "?tls_ca=/dev/null") == "URL parameter tls_ca: it holds no certificate in the PEM format");
   CHECK_FALSE(blocking::Client::from_url(start + "?timeout=2"));
+}
+
+TEST_CASE("The error for a missing CA or certificate file of a URL shows the path, and that for a key does not") {
+  CHECK(error_of("norikvs://a?tls_ca=no/ca.pem") ==
+        "URL parameter tls_ca: can't read the file no/ca.pem: No such file or directory");
+  CHECK(error_of("norikvs://a?tls_cert=no/me.pem&tls_key=/dev/null") ==
+        "URL parameter tls_cert: can't read the file no/me.pem: No such file or directory");
+  CHECK(error_of("norikvs://a?tls_cert=/dev/null&tls_key=no/me.key") ==
+        "URL parameter tls_key: can't read the file: No such file or directory");
 }
 
 TEST_CASE("The errors of a client from a URL name no option of ClientOptions") {

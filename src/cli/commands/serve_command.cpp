@@ -17,6 +17,7 @@
 #include "cli/commands/stop.hpp"
 #include "cli/output/json.hpp"
 #include "cli/output/output.hpp"
+#include "util/file_name.hpp"
 
 namespace norikv::cli {
 namespace {
@@ -29,13 +30,14 @@ Failure start_failure(Error error) {
   return client_failure(std::move(error), {});
 }
 
-Outcome<std::string> read_file(const char* option, const std::string& path) {
+Outcome<std::string> read_file(std::string_view option, const std::string& path) {
   if (path.empty()) return std::string{};
   std::ifstream file(path, std::ios::binary);
   std::string text{std::istreambuf_iterator<char>(file), {}};
   if (file && !text.empty()) return text;
-  // The path is not repeated, because it may be the key itself.
-  return tl::unexpected(usage_failure(fmt::format("{} must be the path of a readable file that is not empty", option)));
+  // The path of the key is not repeated, because it may be the key itself.
+  const std::string name = option == "--tls-key" ? "the file" : util::certificate_file_name(path);
+  return tl::unexpected(usage_failure(fmt::format("{}: can't read {}, or it is empty", option, name)));
 }
 
 /// Returns the cluster's configuration with the TLS files loaded.

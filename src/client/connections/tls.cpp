@@ -9,6 +9,7 @@
 #include "transport/tls/lifetime.hpp"
 #include "transport/tls/roots.hpp"
 #include "util/address.hpp"
+#include "util/file_name.hpp"
 #include "util/make_error.hpp"
 
 namespace norikv::client {
@@ -18,10 +19,10 @@ tl::unexpected<Error> refused(std::string_view option, std::string_view why) {
   return tl::unexpected(invalid_option(option, why));
 }
 
-/// The text of one field; empty = it is not set.
-transport::Checked<std::string> text_of(const Pem& pem) {
+/// The text of one field; empty = it is not set. An error calls its file `name`.
+transport::Checked<std::string> text_of(const Pem& pem, const std::string& name) {
   if (!pem.text.empty() && !pem.file.empty()) return tl::unexpected<std::string>("has a text and a file; give one");
-  return pem.file.empty() ? pem.text : transport::read_pem_file(pem.file);
+  return pem.file.empty() ? pem.text : transport::read_pem_file(pem.file, name);
 }
 
 bool is_set(const Pem& pem) { return !pem.text.empty() || !pem.file.empty(); }
@@ -49,7 +50,7 @@ Result<core::TlsMaterial> load_given(const TlsOptions& options) {
   material.server_name = options.server_name;
 
   if (is_set(options.ca)) {
-    auto ca = text_of(options.ca);
+    auto ca = text_of(options.ca, util::certificate_file_name(options.ca.file));
     if (!ca) return refused("TlsOptions::ca", ca.error());
     if (auto good = transport::check_authorities(*ca); !good) return refused("TlsOptions::ca", good.error());
     material.ca = std::move(*ca);
@@ -60,11 +61,11 @@ Result<core::TlsMaterial> load_given(const TlsOptions& options) {
   }
   if (!is_set(options.certificate)) return material;
 
-  auto certificate = text_of(options.certificate);
+  auto certificate = text_of(options.certificate, util::certificate_file_name(options.certificate.file));
   if (!certificate) return refused("TlsOptions::certificate", certificate.error());
   const auto facts = transport::check_certificate(*certificate);
   if (!facts) return refused("TlsOptions::certificate", facts.error());
-  auto key = text_of(options.key);
+  auto key = text_of(options.key, "the file");
   if (!key) return refused("TlsOptions::key", key.error());
   if (auto good = transport::check_pair(*certificate, *key); !good) return refused("TlsOptions::key", good.error());
   material.certificate = std::move(*certificate);

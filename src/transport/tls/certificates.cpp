@@ -50,7 +50,7 @@ Checked<std::chrono::system_clock::time_point> end_of(X509* certificate) {
 
 }  // namespace
 
-Checked<std::string> read_pem_file(const std::string& path) {
+Checked<std::string> read_pem_file(const std::string& path, const std::string& name) {
   if (path.find("-----BEGIN") != std::string::npos)
     return tl::unexpected<std::string>("takes the path of a file, not its content");
   const platform::InputFile file{path, platform::InputFile::Opening::waits};
@@ -59,7 +59,7 @@ Checked<std::string> read_pem_file(const std::string& path) {
   while (bytes.size() <= largest_pem) {
     const std::ptrdiff_t got = file.read(block).value_or(0);
     if (got == 0) break;
-    if (got < 0) return tl::unexpected("can't read the file: " + platform::error_text(static_cast<int>(got)));
+    if (got < 0) return tl::unexpected("can't read " + name + ": " + platform::error_text(static_cast<int>(got)));
     bytes.append(block.data(), static_cast<std::size_t>(got));
   }
   if (bytes.size() > largest_pem) return tl::unexpected<std::string>("takes a file of at most 4 MiB");

@@ -13,8 +13,8 @@ namespace norikv::transport {
 template <class T>
 using Checked = tl::expected<T, std::string>;
 
-/// The error does not have the path, because users put a key there by mistake.
-[[nodiscard]] Checked<std::string> read_pem_file(const std::string& path);
+/// The error calls the file `name`. By default that is not its path, because users put a key there by mistake.
+[[nodiscard]] Checked<std::string> read_pem_file(const std::string& path, const std::string& name = "the file");
 
 /// Checks that there is at least one certificate, and that none is malformed.
 [[nodiscard]] Checked<void> check_authorities(const std::string& pem);
