@@ -527,14 +527,14 @@ class Data(Case):
 
 class Unreachable(Case):
     def test_nothing_listens(self):
-        """when nothing listens every command ends with 3 in its time, and the line says how to start a server"""
+        """when nothing listens every command ends with 3 in its time, and the line names the option with the address"""
         nodes = f"127.0.0.1:{free_port()}"
         for command in (["put", "k", "v"], ["get", "k"], ["del", "k"]):
             with self.subTest(command=command):
                 start = time.monotonic()
                 line = self.assert_failure(3, f"nothing listens at {nodes}", *command, "--nodes", nodes, *scaled_timeout(500))
                 self.assertLess(time.monotonic() - start, 0.5 * TIMEOUT_FACTOR + 4.5)
-                self.assertIn("`norikv serve`", line)
+                self.assertIn("the addresses (--nodes)", line)
 
     def test_one_of_two(self):
         """a node that is down does not matter as long as another one serves"""
@@ -1049,7 +1049,7 @@ class Security(unittest.TestCase):
             quick = [*server.options, "--timeout", "500ms", "k"]
             code, _, err = run("get", *quick, "--tls-ca", self.file("missing.pem"))
             self.assertEqual(code, 2)
-            self.assertIn("--tls-ca: can't read the file", err)
+            self.assertIn(f"--tls-ca: can't read the file {self.file('missing.pem')}: ", err)
 
     def test_misplaced_secrets(self) -> None:
         """no message repeats a key, a token or a password that stands where something else belongs"""
@@ -1074,7 +1074,8 @@ class Security(unittest.TestCase):
 
     def test_serve(self):
         """serve exits with an error message if its certificates are invalid"""
-        for cert, key, words in [("missing.pem", "node.key", "--tls-cert"), ("node.pem", "other.key", "key")]:
+        for cert, key, words in [("missing.pem", "node.key", f"--tls-cert: can't read the file {self.file('missing.pem')}"),
+                                 ("node.pem", "other.key", "key")]:
             code, _, err = run("serve", "--port", "0", "--tls-cert", self.file(cert), "--tls-key", self.file(key))
             self.assertEqual(code, 2, err)
             self.assertIn(words, err)

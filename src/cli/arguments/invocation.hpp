@@ -17,6 +17,9 @@
 // The parsed and validated command line, with defaults filled in. Plain values.
 namespace norikv::cli {
 
+/// `Target::nodes_source` if the user has named no node.
+inline constexpr const char* default_nodes_source = "the default";
+
 /// The cluster to talk to.
 struct Target {
   std::vector<std::string> nodes;

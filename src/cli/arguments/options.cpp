@@ -136,7 +136,7 @@ Shard Settings::placement(const SharedOptions& own) const {
 }
 
 Target Settings::target(const SharedOptions& own, KeyUse keys, std::optional<Duration> timeout) const {
-  Target target{{"127.0.0.1:7447"}, "the default"};
+  Target target{{"127.0.0.1:7447"}, default_nodes_source};
   const std::optional<Found> address = url(own, keys);
   if (address) target.base = checked_url(address->source, address->text);
   target.shards = target.base.total_shards;

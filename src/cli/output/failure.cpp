@@ -49,7 +49,14 @@ std::string opening_message(const Error& error, const Target& target) {
                      error.message);
 }
 
-std::string_view nodes_option(const Target& target) { return target.base.nodes.empty() ? "--nodes" : "--url"; }
+/// A test server is no remedy for the outage of a server that the user has named.
+std::string refused_message(const Target& target) {
+  const std::string advice =
+      target.nodes_source == default_nodes_source
+          ? "start a server with `norikv serve`, or name its nodes with --nodes"
+          : fmt::format("check that the server is running, and the addresses ({})", target.nodes_source);
+  return fmt::format("nothing listens at {}: {}", joined(target.nodes, ", "), advice);
+}
 
 std::string unreachable_message(const Error& error, const Target& target) {
   return fmt::format("can't reach {} ({}): check the addresses ({}) and the network", joined(target.nodes, ", "),
@@ -148,8 +155,7 @@ std::string message_by_code(Error error, const Target& target) {
 std::string message_of(const Error& error, const Target& target) {
   switch (error.cause) {
     case ErrorCause::connection_refused:
-      return fmt::format("nothing listens at {}: start a server with `norikv serve`, or name its nodes with {}",
-                         joined(target.nodes, ", "), nodes_option(target));
+      return refused_message(target);
     case ErrorCause::no_connection:
       return unreachable_message(error, target);
     case ErrorCause::proxy_answer:

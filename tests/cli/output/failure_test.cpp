@@ -87,6 +87,13 @@ TEST_CASE("when every connection was refused the user is told to start a server"
         "nothing listens at 127.0.0.1:7447: start a server with `norikv serve`, or name its nodes with --nodes");
 }
 
+TEST_CASE("for an address that the user has given, a refused connection does not advise a test server") {
+  for (const std::string source : {"--url", "NORIKV_URL", "--nodes", "NORIKV_NODES"}) {
+    CHECK(message_for(ErrorCause::connection_refused, {}, {{"db:7447"}, source}) ==
+          "nothing listens at db:7447: check that the server is running, and the addresses (" + source + ")");
+  }
+}
+
 TEST_CASE("an invalid option is reported under the name that the user has typed") {
   Error error = error_of(ErrorCode::invalid_argument);
   error.problem = "is wrong";
