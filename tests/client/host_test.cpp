@@ -225,6 +225,23 @@ TEST_CASE("A host that closes every handle and then destroys the client gets eve
   CHECK(ended(read) == "closed");
 }
 
+TEST_CASE("A close goes on if the host closes every handle and then destroys the client") {
+  const Cluster cluster = start({.election = 10s});
+  LoopFixture loop;
+  auto client = std::make_unique<Client>(made(create(loop.loop(), cluster.client_options())));
+  const GetOutcome read;
+  client->get(key_of(1), read.callback());
+  loop.run_for(20ms);
+  bool closed = false;
+  client->close({.grace = 50ms}, [&] { closed = true; });
+  loop.close_every_handle();
+  loop.run_for(5ms);
+  client.reset();
+  REQUIRE(loop.run_until_idle());
+  CHECK(closed);
+  CHECK(ended(read) == "closed");
+}
+
 TEST_CASE("A client whose handles the host closed goes on when it is used again") {
   const Cluster cluster = start();
   Guest guest{cluster};
