@@ -3,6 +3,7 @@
 
 #include "fuzz/property.hpp"
 #include "fuzz/quiet_protobuf.hpp"
+#include "support/whole_view.hpp"
 #include "util/encoding.hpp"
 #include "wire/view.hpp"
 
@@ -49,6 +50,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (!whole) return 0;
   check_valid(*whole, message.size());
   require(*sliced == *whole);
-  if (const Decoded<View> view = decode_view(message)) require(*whole == LeaderView{*view});
+  if (const Decoded<View> view = test::decode_view(message)) require(*whole == LeaderView{*view});
   return 0;
 }

@@ -6,6 +6,7 @@
 #include "support/bytes.hpp"
 #include "support/catch.hpp"
 #include "support/tags.hpp"
+#include "support/whole_view.hpp"
 #include "wire/wire.hpp"
 
 namespace norikv::wire_decode_test {
@@ -118,7 +119,7 @@ TEST_CASE("Bytes that are not protobuf are an error that names the message") {
   CHECK(error_of(wire::decode_put(garbage)) == "PutResponse does not parse");
   CHECK(error_of(wire::decode_get(garbage)) == "GetResponse does not parse");
   CHECK(error_of(wire::decode_remove(garbage)) == "DeleteResponse does not parse");
-  CHECK(error_of(wire::decode_view(garbage)) == "ClusterView does not parse");
+  CHECK(error_of(test::decode_view(garbage)) == "ClusterView does not parse");
 }
 
 TEST_CASE("A reply that was cut off anywhere is an error") {
@@ -144,7 +145,7 @@ TEST_CASE("Random bytes never crash and never read as a missing key") {
     if (found && !found->has_value()) REQUIRE(first_tag(bytes) == 0x1a);
     static_cast<void>(wire::decode_put(bytes));
     static_cast<void>(wire::decode_remove(bytes));
-    static_cast<void>(wire::decode_view(bytes));
+    static_cast<void>(test::decode_view(bytes));
   }
 }
 
@@ -226,7 +227,7 @@ TEST_CASE("A view gives epoch, nodes and shards in order") {
       "12 04 0a 02 6e31"
       "1a 08 12 06 0a 02 6e30 10 01"
       "1a 0c 08 03  12 04 0a 02 6e31  12 02 10 01");
-  const auto view = wire::decode_view(bytes);
+  const auto view = test::decode_view(bytes);
   REQUIRE(view);
   CHECK(view->epoch == 300);
   REQUIRE(view->nodes.size() == 2);
@@ -247,7 +248,7 @@ TEST_CASE("A view gives epoch, nodes and shards in order") {
 }
 
 TEST_CASE("An empty view is a view") {
-  const auto view = wire::decode_view("");
+  const auto view = test::decode_view("");
   REQUIRE(view);
   CHECK(view->epoch == 0);
   CHECK(view->nodes.empty());
@@ -265,7 +266,7 @@ TEST_CASE("A view of 65536 shards with three replicas each is decoded whole") {
       replica.set_leader(id % 3 == node);
     }
   }
-  const auto view = wire::decode_view(message.SerializeAsString());
+  const auto view = test::decode_view(message.SerializeAsString());
   REQUIRE(view);
   REQUIRE(view->shards.size() == 65536);
   for (std::uint32_t id = 0; id < 65536; ++id) {

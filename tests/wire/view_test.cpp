@@ -8,6 +8,7 @@
 #include "norikv.pb.h"
 #include "support/bytes.hpp"
 #include "support/catch.hpp"
+#include "support/whole_view.hpp"
 
 namespace norikv::wire_view_test {
 
@@ -78,7 +79,7 @@ bool is_valid_view(const std::string& bytes) {
 
 TEST_CASE("Decoded in pieces of any size a view is what protobuf finds in it") {
   const std::string bytes = view_of(100).SerializeAsString();
-  const wire::LeaderView expected = wire::decode_view(bytes).value();
+  const wire::LeaderView expected = test::decode_view(bytes).value();
   for (const std::size_t piece : {1, 7, 100, 1'000'000}) {
     wire::ViewDecoder decoder{bytes};
     while (!decoder.advance(piece)) {
@@ -155,7 +156,7 @@ TEST_CASE("A view that was cut off is an error wherever protobuf finds one") {
   for (std::size_t size = 0; size < bytes.size(); ++size) {
     INFO("size " << size);
     REQUIRE(wire::decode_leaders(bytes.substr(0, size)).has_value() ==
-            wire::decode_view(bytes.substr(0, size)).has_value());
+            test::decode_view(bytes.substr(0, size)).has_value());
   }
   CHECK(wire::decode_leaders("<html>502 Bad Gateway</html>").error() == "ClusterView does not parse");
 }
@@ -173,7 +174,7 @@ TEST_CASE("A view with random changes never crashes, and what is read is what pr
     INFO("bytes " << tests::to_hex(changed));
     const auto ours = wire::decode_leaders(changed);
     REQUIRE(ours.has_value() == is_valid_view(changed));
-    if (ours) REQUIRE(same(*ours, wire::decode_view(changed).value()));
+    if (ours) REQUIRE(same(*ours, test::decode_view(changed).value()));
   }
 }
 
