@@ -3,9 +3,9 @@
 
 #include "fuzz/property.hpp"
 #include "fuzz/quiet_protobuf.hpp"
-#include "support/whole_view.hpp"
 #include "util/encoding.hpp"
 #include "wire/view.hpp"
+#include "wire/whole_view.hpp"
 
 // Input: a byte for the slice size, then a ClusterView. The result must not depend on the slice size, and must equal
 // that of `decode_view` if both succeed.

@@ -6,7 +6,7 @@
 #include "support/bytes.hpp"
 #include "support/catch.hpp"
 #include "support/tags.hpp"
-#include "support/whole_view.hpp"
+#include "wire/whole_view.hpp"
 #include "wire/wire.hpp"
 
 namespace norikv::wire_decode_test {

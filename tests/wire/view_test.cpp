@@ -8,7 +8,7 @@
 #include "norikv.pb.h"
 #include "support/bytes.hpp"
 #include "support/catch.hpp"
-#include "support/whole_view.hpp"
+#include "wire/whole_view.hpp"
 
 namespace norikv::wire_view_test {
 
