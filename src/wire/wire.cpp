@@ -215,23 +215,4 @@ Decoded<Shard> decode_shard(std::string_view reply) {
   return from_proto(message);
 }
 
-Decoded<View> decode_view(std::string_view message) {
-  // A view can hold 65,536 shards with three replicas each: the arena takes them in a few blocks.
-  google::protobuf::Arena arena;
-  auto& parsed = make<pb::ClusterView>(arena);
-  if (auto error = parse(parsed, message, "ClusterView")) {
-    return tl::make_unexpected(std::move(*error));
-  }
-  View view;
-  view.epoch = parsed.epoch();
-  view.nodes.reserve(static_cast<std::size_t>(parsed.nodes_size()));
-  for (pb::ClusterNode& node : *parsed.mutable_nodes()) {
-    view.nodes.push_back(
-        {std::move(*node.mutable_id()), std::move(*node.mutable_addr()), std::move(*node.mutable_role())});
-  }
-  view.shards.reserve(static_cast<std::size_t>(parsed.shards_size()));
-  for (pb::ShardInfo& info : *parsed.mutable_shards()) view.shards.push_back(from_proto(info));
-  return view;
-}
-
 }  // namespace norikv::wire

@@ -127,7 +127,6 @@ struct View {
   std::vector<Shard> shards;
 };
 
-[[nodiscard]] Decoded<View> decode_view(std::string_view message);
 /// Decodes a reply of the Admin service. Requires at least one replica, because the server always lists the leader.
 [[nodiscard]] Decoded<Shard> decode_shard(std::string_view reply);
 

@@ -6,6 +6,7 @@
 
 #include "testing/server/messages.hpp"
 #include "util/own_keys.hpp"
+#include "wire/whole_view.hpp"
 
 namespace norikv::simulation {
 
@@ -155,7 +156,7 @@ testing::Answer<std::string> ask_vectors(testing::VectorModel& model, const test
 }
 
 wire::View through_wire(const wire::View& view) {
-  return wire::decode_view(to_proto(view).SerializeAsString()).value();
+  return test::decode_view(to_proto(view).SerializeAsString()).value();
 }
 
 }  // namespace norikv::simulation
