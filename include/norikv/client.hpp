@@ -123,7 +123,8 @@ class Client {
   NORIKV_EXPORT Client& operator=(Client&&) noexcept;
   /// Closes with no grace period, unless `close` was called: that close keeps its grace period. On a borrowed loop it
   /// returns at once; run the loop until `uv_run` returns 0, or pending callbacks never run. With an owned loop it
-  /// waits for the close and joins the loop's thread, or detaches that thread when called on it.
+  /// waits for the close and joins the loop's thread, or detaches that thread when called on it. If no operation is
+  /// pending, that close includes a turn with the lock for openings (docs/server.md#opening-of-shards).
   NORIKV_EXPORT ~Client();
 
   /// Stores `value` under `key`. Both are copied before the call returns and may hold any bytes. The callback receives

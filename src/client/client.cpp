@@ -38,7 +38,12 @@ struct Client::Impl {
     }
     // The shortest grace period applies, so the longest one leaves an earlier close as it is. The call is still needed
     // if the application has closed the client's handles since then.
-    core->close(close_was_called ? max_duration : Duration{0}, {});
+    if (close_was_called)
+      core->close(max_duration, {});
+    else if (thread != nullptr)
+      core->close_after_turn();
+    else
+      core->close(Duration{0}, {});
     if (thread != nullptr) thread->join();  // callbacks may still use the core, so destroy it after the join
   }
 };

@@ -91,6 +91,14 @@ void ClientCore::close(std::optional<Duration> grace, Task callback) {
   });
 }
 
+/// Short programs would otherwise never record the number of shards, and each of them would need the lock.
+void ClientCore::close_after_turn() {
+  enter([this](Context context) {
+    constexpr Duration longest_turn = std::chrono::seconds{5};
+    if (context != Context::after_close) begin_close(session_.has_work_of_user() ? Duration{0} : longest_turn);
+  });
+}
+
 void ClientCore::set_ref(bool keep_alive) {
   enter([this, keep_alive](Context context) {
     if (context == Context::on_loop && hold_ != Hold::always) hold_ = keep_alive ? Hold::until_unref : Hold::while_busy;

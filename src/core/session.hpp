@@ -158,6 +158,8 @@ class Session {
   [[nodiscard]] bool locks_openings() const { return locks_.protect_openings(); }
   /// Whether any callback is outstanding, or one of the client's own keys has to be restored.
   [[nodiscard]] bool busy() const;
+  /// Whether an operation or a bulk call is pending.
+  [[nodiscard]] bool has_work_of_user() const { return !operations_.has_only_background_reads(); }
   /// Whether this token request is still needed.
   [[nodiscard]] bool awaits(AskId id) const { return tokens_.asking(id) && !(closing_.begun && operations_.idle()); }
   [[nodiscard]] bool is_closing() const { return closing_.begun; }
@@ -211,8 +213,7 @@ class Session {
   // session_control.cpp: start, timers and close
   void on_timer(const TimerToken& token, TimePoint now);
   [[nodiscard]] bool is_grace_needless() const {
-    return closing_.begun && !closing_.has_grace_ended && operations_.has_only_background_reads() &&
-           !locks_.is_finishing();
+    return closing_.begun && !closing_.has_grace_ended && !has_work_of_user() && !locks_.is_finishing();
   }
   [[nodiscard]] bool has_ended_operations() const {
     return closing_.has_grace_ended && operations_.idle() && readiness_.empty();

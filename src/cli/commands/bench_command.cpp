@@ -95,7 +95,7 @@ std::string load_status(const Load& load, Clock::duration passed, const Bench& b
 
 Outcome<void> measure(const Bench& bench, BenchKeys chosen, Format format) {
   Stop stop;
-  Outcome<Connection> client = connect(bench.target, options_of(bench));
+  Outcome<Client> client = connect(bench.target, options_of(bench));
   if (!client) return tl::unexpected(std::move(client.error()));
   // A wrong number of shards or lost writes invalidate the results. They are printed at the end, below the progress.
   const Warnings warnings{*client, bench.target, format};

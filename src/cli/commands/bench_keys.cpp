@@ -33,7 +33,7 @@ struct ServerShards {
 ServerShards read_views(Target target) {
   target.shards = std::max(target.shards.value_or(0), max_listed_shards);
   target.base.pin_shards = true;
-  const Outcome<Connection> client = connect(target);
+  const Outcome<Client> client = connect(target);
   if (!client) return {};
   const TimePoint end = TimePoint::clock::now() + std::min(target.timeout, wait_for_views);
   for (;;) {

@@ -62,7 +62,7 @@ Outcome<std::uint32_t> count_shards(const Target& target, Duration timeout) {
 Outcome<void> await_server(const Target& target) {
   std::promise<Result<void>> ready;
   std::future<Result<void>> result = ready.get_future();
-  Outcome<Connection> client = connect(target);
+  Outcome<Client> client = connect(target);
   if (!client) return tl::unexpected(std::move(client.error()));
   client->wait_ready({}, [&](Result<void> answered) { ready.set_value(std::move(answered)); });
   return result.get().map_error([&target](Error error) {
@@ -84,22 +84,15 @@ Target with_proven_shards(Target target, std::uint32_t proven, Format format) {
   return target;
 }
 
-Connection::~Connection() {
-  if (stats().operations > 0) return;
-  std::promise<void> closed;
-  close({.grace = std::chrono::seconds{5}}, [&closed] { closed.set_value(); });
-  closed.get_future().wait();
-}
+Outcome<Client> connect(const Target& target) { return connect(target, target.base); }
 
-Outcome<Connection> connect(const Target& target) { return connect(target, target.base); }
-
-Outcome<Connection> connect(const Target& target, ClientOptions options) {
+Outcome<Client> connect(const Target& target, ClientOptions options) {
   // Read the token file now: the client's token source can neither block on a pipe nor report a usage error.
   Outcome<Target> resolved = with_reusable_token(target);
   if (!resolved) return tl::unexpected(std::move(resolved.error()));
   Result<Client> made = Client::create(options_for(*resolved, std::move(options)));
   if (!made) return tl::unexpected(client_failure(std::move(made.error()), target));
-  return Connection{std::move(*made)};
+  return std::move(*made);
 }
 
 }  // namespace norikv::cli

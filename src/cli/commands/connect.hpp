@@ -1,7 +1,5 @@
 #pragma once
 
-#include <utility>
-
 #include <norikv/client.hpp>
 
 #include "cli/arguments/invocation.hpp"
@@ -27,20 +25,9 @@ namespace norikv::cli {
 /// Pins `proven`, a result of `count_shards`, and tells the user if the given number is another.
 [[nodiscard]] Target with_proven_shards(Target target, std::uint32_t proven, Format format);
 
-/// A client that finishes its turn with the lock for openings before it is destroyed, unless an operation is pending.
-class Connection : public Client {
- public:
-  explicit Connection(Client client) : Client(std::move(client)) {}
-  Connection(Connection&&) noexcept = default;
-  Connection& operator=(Connection&&) noexcept = default;
-  Connection(const Connection&) = delete;
-  Connection& operator=(const Connection&) = delete;
-  ~Connection();
-};
-
 /// Creates a client with its own thread. Fails if the target is invalid.
-[[nodiscard]] Outcome<Connection> connect(const Target& target);
+[[nodiscard]] Outcome<Client> connect(const Target& target);
 /// The same with `options`, an adjusted copy of `Target::base`.
-[[nodiscard]] Outcome<Connection> connect(const Target& target, ClientOptions options);
+[[nodiscard]] Outcome<Client> connect(const Target& target, ClientOptions options);
 
 }  // namespace norikv::cli

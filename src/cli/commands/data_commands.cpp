@@ -46,7 +46,7 @@ Outcome<void> run(const Put& put, Format format) {
     return tl::unexpected(std::move(*too_large));
   }
   const TimePoint deadline = deadline_of(put.target);
-  Outcome<Connection> client = connect(put.target, options_for_writes(put.target, put.allow_large));
+  Outcome<Client> client = connect(put.target, options_for_writes(put.target, put.allow_large));
   if (!client) return tl::unexpected(std::move(client.error()));
   const auto written = future::put(*client, put.key, *value, options_of(put, deadline)).get();
   if (!written) return tl::unexpected(client_failure(written.error(), put.target));
@@ -57,7 +57,7 @@ Outcome<void> run(const Put& put, Format format) {
 Outcome<void> run(const Get& get, Format format) {
   GetOptions options;
   options.deadline = deadline_of(get.target);
-  Outcome<Connection> client = connect(get.target);
+  Outcome<Client> client = connect(get.target);
   if (!client) return tl::unexpected(std::move(client.error()));
   options.consistency = get.consistency;
   const auto found = future::get(*client, get.key, options).get();
@@ -73,7 +73,7 @@ Outcome<void> run(const Del& del, Format format) {
   RemoveOptions options;
   options.deadline = deadline_of(del.target);
   options.repeatable = del.repeatable;
-  Outcome<Connection> client = connect(del.target);
+  Outcome<Client> client = connect(del.target);
   if (!client) return tl::unexpected(std::move(client.error()));
   const auto removed = future::remove(*client, del.key, options).get();
   if (!removed) return tl::unexpected(client_failure(removed.error(), del.target));

@@ -80,7 +80,7 @@ Outcome<void> run(const Import& import, Format format) {
     work.stop().listen();
     return attempt([&] { check_only(input, work); });
   }
-  Outcome<Connection> client = connect(import.target, options_for_writes(import.target, import.allow_large));
+  Outcome<Client> client = connect(import.target, options_for_writes(import.target, import.allow_large));
   if (!client) return tl::unexpected(std::move(client.error()));
   work.begin_with(*client, import.target);
   return attempt([&] { load_file(import, *client, input, work); });

@@ -31,7 +31,7 @@ Outcome<void> with_keys(const Target& target, const KeyList& keys, Format format
   if (!file) return tl::unexpected(std::move(file.error()));
   Work work{format};
   if (printing == Printing::for_each_key) work.yield_to_reader();
-  Outcome<Connection> client = connect(target);
+  Outcome<Client> client = connect(target);
   if (!client) return tl::unexpected(std::move(client.error()));
   work.begin_with(*client, target);
   if (!keys.file) {

@@ -59,7 +59,7 @@ class NodeCheck::Reads : public Observer {
   Result result_;
 };
 
-NodeCheck::NodeCheck(std::string address, Duration timeout, std::shared_ptr<Reads> reads, Connection client)
+NodeCheck::NodeCheck(std::string address, Duration timeout, std::shared_ptr<Reads> reads, Client client)
     : address_(std::move(address)), timeout_(timeout), reads_(std::move(reads)), client_(std::move(client)) {}
 
 Outcome<NodeCheck> NodeCheck::start(const Target& target) {
@@ -68,7 +68,7 @@ Outcome<NodeCheck> NodeCheck::start(const Target& target) {
   options.observer = reads;
   // The report is about the given number. A wrong one does no harm, because only shard 0 is read.
   options.pin_shards = target.shards.has_value();
-  Outcome<Connection> client = connect(target, std::move(options));
+  Outcome<Client> client = connect(target, std::move(options));
   if (!client) return tl::unexpected(std::move(client.error()));
   // If one read gets no answer, there is time for another.
   return NodeCheck{target.nodes.front(), target.timeout / 2, std::move(reads), std::move(*client)};

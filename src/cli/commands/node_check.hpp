@@ -33,12 +33,12 @@ class NodeCheck {
 
  private:
   class Reads;
-  NodeCheck(std::string address, Duration timeout, std::shared_ptr<Reads> reads, Connection client);
+  NodeCheck(std::string address, Duration timeout, std::shared_ptr<Reads> reads, Client client);
 
   std::string address_;
   Duration timeout_;
   std::shared_ptr<Reads> reads_;
-  Connection client_;
+  Client client_;
 };
 
 using Checks = std::vector<NodeCheck>;

@@ -74,7 +74,7 @@ Outcome<void> run(const Verify& verify, Format format) {
   Work work{format};
   work.yield_to_reader();
   EntryFile input{std::move(*file), verify.input, work};
-  Outcome<Connection> client = connect(verify.target);
+  Outcome<Client> client = connect(verify.target);
   if (!client) return tl::unexpected(std::move(client.error()));
   work.begin_with(*client, verify.target);
   return compare(verify, *client, input, work);

@@ -125,7 +125,7 @@ Outcome<void> open_all(const Target& target, Views views, Format format) {
   ClientOptions options = target.base;
   // A read that is repeated while the server opens its shard would open that shard again.
   options.retry.attempt_timeout = target.timeout;
-  Outcome<Connection> client = connect(target, std::move(options));
+  Outcome<Client> client = connect(target, std::move(options));
   if (!client) return tl::unexpected(std::move(client.error()));
   work.begin_with(*client, target);
   std::uint64_t opened = 0;

@@ -71,7 +71,7 @@ Outcome<void> run(const WatchKey& watch, Format format) {
     return tl::unexpected(usage_failure(fmt::format("the key has {} bytes, and the limit is {}", size, max_key_size)));
   Stop stop;
   Lines lines{stop};
-  Outcome<Connection> client = connect(watch.target);
+  Outcome<Client> client = connect(watch.target);
   if (!client) return tl::unexpected(std::move(client.error()));
   const auto print = [&lines, &watch, format](const KeyEvent& event) {
     const bool json = format == Format::json;
@@ -86,7 +86,7 @@ Outcome<void> run(const Watch& watch, Format format) {
   Stop stop;
   Lines lines{stop};
   ClusterView latest;  // only the client's thread uses it
-  Outcome<Connection> client = connect(watch.target);
+  Outcome<Client> client = connect(watch.target);
   if (!client) return tl::unexpected(std::move(client.error()));
   const bool json = format == Format::json;
   const Subscription warnings = client->warnings().subscribe([&lines, &watch, json](const WarningEvent& event) {
