@@ -87,15 +87,15 @@ class Openings {
   }
   /// Never for a node that sends no views, because the first request for each shard then counts as an opening.
   [[nodiscard]] bool is_full(std::size_t index) const {
-    const auto found = nodes_.find(index);
-    if (found == nodes_.end() || found->second.openings.size() < server::max_openings) return false;
+    if (count(index) < server::max_openings) return false;
     return shard_knowledge_.has_view(index) || !shard_knowledge_.lacks_stream(index);
+  }
+  [[nodiscard]] std::size_t count(std::size_t index) const {
+    return nodes_.contains(index) ? nodes_.at(index).openings.size() : 0;
   }
   /// When the node's oldest opening was sent.
   [[nodiscard]] std::optional<TimePoint> oldest(std::size_t index) const {
-    const auto found = nodes_.find(index);
-    if (found == nodes_.end() || found->second.openings.empty()) return std::nullopt;
-    return found->second.openings.begin()->second;
+    return count(index) > 0 ? std::optional{nodes_.at(index).openings.begin()->second} : std::nullopt;
   }
   [[nodiscard]] std::vector<CallId> calls() const { return util::sorted_keys(openings_); }
 

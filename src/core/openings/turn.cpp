@@ -16,6 +16,8 @@ constexpr Duration linger = std::chrono::seconds{1};
 constexpr Duration longest_idle_time = std::chrono::milliseconds{20};
 // After a slow opening the other shards will be slow too. A short program ends in this time, and starts none of them.
 constexpr Duration pause_after_replay = std::chrono::seconds{1};
+// The shards that nobody has asked for leave the user's keys room among the node's openings, and processor time.
+constexpr std::size_t most_at_once = server::max_openings / 4;
 
 }  // namespace
 
@@ -44,7 +46,9 @@ std::optional<std::string> Turn::take_key(TimePoint now) {
   if (!has_keys(now)) return std::nullopt;
   const std::uint32_t to_check = shard_to_check();
   const bool checks = to_check > progress_.checked;
-  if (!checks && progress_.next_shard == 1 && (has_waiters_ || openings_.oldest(node_))) return std::nullopt;
+  const bool goes_alone = progress_.next_shard == 1 || progress_.resumes_at != TimePoint{};
+  const std::size_t in_flight = openings_.count(node_);
+  if (!checks && (goes_alone ? has_waiters_ || in_flight > 0 : in_flight >= most_at_once)) return std::nullopt;
   while (!checks && shards_.lists(node_, progress_.next_shard)) {
     if (++progress_.next_shard >= shards_to_open()) return std::nullopt;
   }
@@ -70,8 +74,7 @@ void Turn::on_answer(std::uint64_t key, OwnAnswer::Status status) {
 
 void Turn::on_opening_end(TimePoint sent, TimePoint now) {
   last_opening_end_ = now;
-  if (is_held_ && progress_.next_shard == 1 && now - sent >= longest_opening())
-    progress_.resumes_at = now + pause_after_replay;
+  if (is_held_ && now - sent >= longest_opening()) progress_.resumes_at = now + pause_after_replay;
 }
 
 std::uint32_t Turn::shard_to_check() const {

@@ -15,11 +15,11 @@ namespace norikv::core {
 /// What a client does with the lock for openings at one server process, and for how long it keeps it. Pure.
 ///
 /// 1. It checks the recorded number N by a key that is in shard N if that exists. Without a record it asks for
-/// shard 32.
+///    shard 32.
 /// 2. The shards of the user's keys are opened.
-/// 3. On a server with at most 32 shards, it opens all others.
+/// 3. On a server with at most 32 shards, it opens all others: a few at once, or one at a time after a slow opening.
 /// 4. Unless the record is right, it waits for the views that prove the number. A larger server needs a search for
-/// that.
+///    that.
 class Turn {
  public:
   static constexpr std::uint32_t most_shards_to_open = 32;
@@ -64,7 +64,7 @@ class Turn {
     std::uint32_t next_shard = 1;           // of step 3
     std::uint32_t highest_refused = 0;      // A shard that refuses its key exists, although no view lists it yet.
     bool has_failed = false;                // A read has not reached its shard.
-    TimePoint resumes_at{};
+    TimePoint resumes_at{};                 // after the latest slow opening
   };
 
   [[nodiscard]] std::uint32_t highest() const;

@@ -95,6 +95,20 @@ TEST_CASE("The user's shard is opened before the others, which wait for a while 
   CHECK(world.turn.wants_lock(world.now + 1s));
 }
 
+TEST_CASE("A turn opens a few shards at once, and one at a time after a slow opening") {
+  World world{32, 32};
+  REQUIRE(world.turn.take_key(world.now));
+  const bool was_slow = GENERATE(false, true);
+  world.turn.on_opening_end(world.now - (was_slow ? 1s : 50ms), world.now);
+  world.now += 1s;
+  std::uint32_t in_flight = 0;
+  while (world.turn.take_key(world.now)) {
+    ++in_flight;
+    world.openings.set_shards(CallId{in_flight}, 0, world.now, {in_flight});
+  }
+  CHECK(in_flight == (was_slow ? 1 : 4));
+}
+
 TEST_CASE("On a large server the holder keeps the lock for its next operation, but not while it is idle") {
   World world{64, 64};
   world.read_keys();
