@@ -300,7 +300,8 @@ TEST_CASE("A read that is never answered turns the lock off, but one that a paus
 
 TEST_CASE("A rejected read lets the waiting requests go, and turns the lock off only after one of them is served") {
   World world;
-  world.read_status = Status::rejected;
+  world.read_status = GENERATE(Status::rejected, Status::denied);
+  if (world.read_status == Status::denied) world.lock.on_possible_restart();  // After a view, a denial is believed.
   world.run();
   CHECK(world.lock.permits(world.now));
   CHECK_FALSE(world.lock.permits(world.now + 1us));
@@ -315,7 +316,9 @@ TEST_CASE("A read that was denied before the first view is tried again") {
   world.lock.on_possible_restart();
   world.read_status = Status::denied;
   world.run();
-  REQUIRE(world.lock.permits(world.now));
+  world.last_success = world.now + 1ms;
+  world.run(1s);
+  REQUIRE(world.lock.access() == Access::unreadable);
   world.lock.on_view(0, world.now);
   CHECK_FALSE(world.lock.permits(world.now));
 }
