@@ -9,6 +9,7 @@
 
 #include "client/client_core.hpp"
 #include "client/scope_state.hpp"
+#include "core/operations/error_report.hpp"
 #include "core/shards/shard_search.hpp"
 #include "platform/process.hpp"
 #include "util/make_error.hpp"
@@ -71,6 +72,9 @@ class ShardFinder {
     streams_ = client_->connections().subscribe([this](const ConnectionEvent& event) {
       if (!event.detail.empty()) stream_error_ = "; " + event.node + ": " + event.detail;
     });
+    warnings_ = client_->warnings().subscribe([this](const WarningEvent& event) {
+      if (event.kind == WarningKind::opening_without_lock) lacks_lock_ = true;
+    });
     await_node();
     const auto on_timer = [](uv_timer_t* timer) { Timer::from(timer).owner->poll(); };
     uv_timer_start(&timer_, on_timer, poll_milliseconds, poll_milliseconds);
@@ -119,6 +123,13 @@ class ShardFinder {
     if (!highest && (is_out_of_time || now - *ready_at_ >= answer_timeout_))
       return finish(
           not_counted(ErrorCode::unavailable, "no node has sent a topology view with shards" + stream_error_));
+    if (is_out_of_time && lacks_lock_) {
+      return finish(not_counted(
+          ErrorCode::deadline_exceeded,
+          "out of time after " + util::to_text(timeout_) +
+              ", because this client can't take the lock for opening shards: " + core::remedies_for_denied_lock(),
+          ErrorCause::shard_opening));
+    }
     if (is_out_of_time) {
       return finish(not_counted(ErrorCode::deadline_exceeded,
                                 "out of time after " + util::to_text(timeout_) +
@@ -163,6 +174,8 @@ class ShardFinder {
   Timer timer_{*this};
   std::optional<Client> client_;
   Subscription streams_;
+  Subscription warnings_;
+  bool lacks_lock_ = false;
   std::string stream_error_;
   std::optional<TimePoint> ready_at_;
   std::optional<Result<std::uint32_t>> result_;

@@ -64,6 +64,16 @@ TEST_CASE("A program that ends after its first result leaves the lock free") {
   CHECK(is_free(cluster));
 }
 
+TEST_CASE("Of short programs that never call close, only the first one writes the lock") {
+  const Cluster cluster = start({.election = 5ms, .view_interval = 100ms});
+  set_lock(cluster, "state=free;");
+  CHECK(ended(client_of(cluster).get(key_of(1))) == "ok");
+  CHECK(records(cluster, 4));
+  const std::string recorded = lock_of(cluster);
+  CHECK(ended(client_of(cluster).get(key_of(2))) == "ok");
+  CHECK(lock_of(cluster) == recorded);
+}
+
 TEST_CASE("A client that is destroyed during an opening releases the lock") {
   const Cluster cluster = start({.opening = 1h});
   CHECK(ended(client_of(cluster).get(key_of(1), {.timeout = 2s})) == "deadline_exceeded");
@@ -178,6 +188,16 @@ TEST_CASE("Without a record, a client that may not write the lock opens its shar
   for (std::uint32_t shard = 1; shard < 4; ++shard) CHECK(ended(guest.get(key_of(shard))) == "ok");
   CHECK(warnings == 1);
   CHECK(fault.hits() == 1);
+}
+
+TEST_CASE("A count of the shards that times out for lack of the lock names the remedies") {
+  Cluster cluster = start({.view_interval = 100ms});
+  const testing::Fault fault =
+      cluster.reply_with(denial(), {.method = testing::Method::put, .key = std::string{util::lock_key}});
+  const Result<std::uint32_t> found = Client::find_total_shards(cluster.client_options(), {.timeout = 2s});
+  REQUIRE(ended(found) == "deadline_exceeded");
+  CHECK(found.error().cause == ErrorCause::shard_opening);
+  CHECK(found.error().message.find("norikv warm") != std::string::npos);
 }
 
 TEST_CASE("A write that waits for the lock gets the error of the lock's read") {

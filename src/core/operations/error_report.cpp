@@ -131,9 +131,8 @@ std::string advice_without_leader(const std::string& named_leader) {
 void add_shard_causes(Error& error, const ErrorFacts& facts) {
   if (waited_for_opening(facts) && facts.lock == ErrorFacts::Lock::denied) {
     add(error, ErrorCause::shard_opening,
-        "the shard is closed on " + facts.opening_node + ", and this client may not write the lock for opening it: " +
-            "permit its writes of keys that begin with " + std::string{util::own_key_prefix} +
-            ", run `norikv warm` or the start script, or accept the risk of lost writes with confirm=never");
+        "the shard is closed on " + facts.opening_node +
+            ", and this client may not write the lock for opening it: " + remedies_for_denied_lock());
   } else if (waited_for_opening(facts) && facts.lock == ErrorFacts::Lock::awaited) {
     add(error, ErrorCause::shard_opening,
         "the operation has waited for the lock for opening shards on " + facts.opening_node +
@@ -352,6 +351,11 @@ void name_slow_loop(Error& error, std::optional<Duration> timer_lateness) {
   add(error, ErrorCause::slow_loop,
       "the event loop is slow: its timers are " + util::to_text(*timer_lateness) +
           " late, and a shard gets one write in each iteration, so run the client on a thread without long work");
+}
+
+std::string remedies_for_denied_lock() {
+  return "permit its writes of keys that begin with " + std::string{util::own_key_prefix} +
+         ", run `norikv warm` or the start script, or accept the risk of lost writes with confirm=never";
 }
 
 std::string nothing_listens_at(const std::vector<std::string_view>& addresses) {

@@ -118,6 +118,9 @@ void name_slow_loop(Error& error, std::optional<Duration> timer_lateness);
   return cause == ErrorCause::connection_refused || cause == ErrorCause::no_connection;
 }
 
+/// What the user can do if a client waits for a shard because it may not write the lock for openings.
+[[nodiscard]] std::string remedies_for_denied_lock();
+
 /// The words for the cause `connection_refused`.
 [[nodiscard]] std::string nothing_listens_at(const std::vector<std::string_view>& addresses);
 
