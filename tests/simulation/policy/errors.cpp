@@ -54,7 +54,7 @@ void Policy::check_end(const OperationRecord& operation) const {
   }
   check_secrets(operation);
   check_maybe_applied(operation);
-  if (operation.had_late_reply || operation.has_read_lock) return;
+  if (operation.had_late_reply || operation.unserved_lock_reads > 0) return;
   check_attempts(operation);
   if (operation.has_failed_fast()) return;  // a guarantee judges that
   if (operation.stored_put() != nullptr && operation.error->cause == ErrorCause::concurrent_write) return;  // likewise

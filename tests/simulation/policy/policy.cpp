@@ -102,8 +102,11 @@ void Policy::started(const core::Call& call, OperationRecord* owner, std::size_t
   entry.is_own = is_for_own_key(call);
   if (entry.is_own) {
     entry.is_of_lock = request->write.key == util::lock_key;
-    if (const std::optional<std::uint64_t> number = traced_in(call.metadata))
-      operations_.at(*number).has_read_lock = true;
+    if (const std::optional<std::uint64_t> number = traced_in(call.metadata)) {
+      entry.stands_in_for = &operations_.at(*number);
+      entry.stands_in_for->has_read_lock = true;
+      ++entry.stands_in_for->unserved_lock_reads;
+    }
     return;
   }
   check_trials(entry, !writes(call.method) || !request->write.idempotency_key.empty() ||
@@ -218,6 +221,7 @@ const OperationRecord* Policy::replied(const core::Reply& reply) {
     token_answered(entry.token, reply, answered);
   if (reply.sent != core::Sent::refused_unprocessed) count_silence(entry, answered);
   learn_open_shards(entry, reply, meaning);
+  if (entry.stands_in_for != nullptr && meaning.success()) --entry.stands_in_for->unserved_lock_reads;
   if (meaning.success() && !entry.is_own) budget_steps_.push_back({agenda_.now(), nullptr, 0});
   if (entry.operation != nullptr) end_attempt(entry, reply);
   return entry.operation;

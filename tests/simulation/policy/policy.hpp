@@ -97,10 +97,11 @@ class Policy {
     wire::Method method{};
     std::size_t node = 0;
     std::uint32_t shard = 0;
-    std::uint64_t key = 0;    // its hash
-    bool searches = false;    // part of a leader search
-    bool is_own = false;      // for one of the client's own keys ...
-    bool is_of_lock = false;  // ... which is the lock
+    std::uint64_t key = 0;                     // its hash
+    bool searches = false;                     // part of a leader search
+    bool is_own = false;                       // for one of the client's own keys ...
+    bool is_of_lock = false;                   // ... which is the lock
+    OperationRecord* stands_in_for = nullptr;  // ... and is read in place of this operation's key
     bool given_up = false;
     bool trial = false;  // sent to an unresponsive node
     std::size_t token = 0;

@@ -44,8 +44,9 @@ struct OperationRecord : ObservedOperation {
   /// Since the latest attempt began, an opening request has ended after the operation had gone on without it. Which of
   /// the two counts is not followed here, so the next attempt or the error is left to the guarantees.
   bool had_late_reply = false;
-  /// It has read the lock in place of its key. A failure of that read can be its attempt, but is not in `attempts`.
-  bool has_read_lock = false;
+  bool has_read_lock = false;  ///< In place of its key.
+  /// Such reads that are in flight or have failed. They can count as its attempts, but are not in `attempts`.
+  std::uint32_t unserved_lock_reads = 0;
 
   /// The attempt that was answered last. With concurrent attempts, it need not be the one that started last.
   [[nodiscard]] const AttemptRecord& last_answered() const {
