@@ -141,7 +141,7 @@ class Cluster {
   [[nodiscard]] NORIKV_EXPORT ClientOptions client_options() const;
   /// "norikv://127.0.0.1:port,...?shards=N", for `Client::from_url`. Append further parameters with "&".
   [[nodiscard]] NORIKV_EXPORT std::string url() const;
-  /// "norikv://127.0.0.1:port,...", without parameters. A client made from it has to find the number of shards.
+  /// "norikv://127.0.0.1:port,...", without parameters. The client learns the number of shards from the cluster.
   /// Append the first parameter with "?".
   [[nodiscard]] NORIKV_EXPORT std::string plain_url() const;
 
