@@ -219,6 +219,8 @@ TEST_CASE("After a restart a watch opens its shard at once, unless its client ca
   if (is_denied)
     fault = cluster.reply_with(denial(), {.method = testing::Method::put, .key = std::string{util::lock_key}});
   cluster.stop(0);
+  // A real server is down for long enough that the client notices it before its next poll.
+  REQUIRE(guest.loop().run_until([&] { return guest->cluster()->nodes.front().health != NodeHealth::up; }));
   cluster.seed(key, "new");
   REQUIRE(cluster.restart(0));
   // The shortest delay of a client without the lock is 5 s.
