@@ -29,7 +29,7 @@ test_paths_dep = declare_dependency(link_with: test_paths)
 
 # The compiler is asked directly, because Meson would remember a failed check after the package has been installed.
 # Debian 12's Asio has no coroutines with Clang.
-asio_macros = run_command(cpp.cmd_array(), get_option('cpp_args'), '-std=c++20', '-E', '-dM', '-xc++',
+asio_macros = run_command(cpp.cmd_array(), get_option('cpp_args'), standard_flag, '-E', '-dM', '-xc++',
   '-include', 'asio/experimental/awaitable_operators.hpp', '/dev/null', check: false)
 has_asio = asio_macros.returncode() == 0 and asio_macros.stdout().contains('#define ASIO_HAS_CO_AWAIT')
 

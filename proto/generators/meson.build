@@ -35,7 +35,7 @@ wanted = release[0].version_compare('<26') ? release[0] : '.'.join(release)
 
 # A compiler with a sysroot may see another protobuf than pkg-config does. Then a protoc may match either, and none is replaced.
 headers_have = '#include <google/protobuf/stubs/common.h>\nstatic_assert(GOOGLE_PROTOBUF_VERSION / 1000 % 1000 == @0@);'
-with_protobuf = {'args': '-std=c++20', 'dependencies': protobuf_dep}
+with_protobuf = {'args': standard_flag, 'dependencies': protobuf_dep}
 may_replace = cpp.compiles(headers_have.format(release[0]), kwargs: with_protobuf)
 
 # The headers also differ from the stated version after an upgrade, because Meson keeps that version in its cache.

@@ -121,7 +121,10 @@ core::Callback Combiner::callback_of(Key& key, const Request& request) {
   if (request.is_update())
     return UpdateCallback{[this, &key](Result<Updated> result) { ended_.emplace_back(&key, std::move(result)); }};
   return PutCallback{[this, &key](Result<Written> result) {
-    ended_.emplace_back(&key, result ? core::Outcome{result->version} : tl::make_unexpected(std::move(result.error())));
+    if (result)
+      ended_.emplace_back(&key, result->version);
+    else
+      ended_.emplace_back(&key, tl::make_unexpected(std::move(result.error())));
   }};
 }
 

@@ -33,7 +33,7 @@ int domain_of(Family family) noexcept { return family == Family::ipv4 ? AF_INET 
 #ifdef _WIN32
 // libuv's parser has the rules of POSIX, but skips a zone.
 bool read_ip(int domain, const std::string& text, IpAddress& address) noexcept {
-  return text.find('%') == std::string::npos && uv_inet_pton(domain, text.c_str(), address.data()) == 0;
+  return !text.contains('%') && uv_inet_pton(domain, text.c_str(), address.data()) == 0;
 }
 
 std::string resolver_error(int error) {
@@ -54,7 +54,7 @@ std::string resolver_error(int error) { return error == EAI_SYSTEM ? error_text(
 
 std::optional<IpAddress> parse_ip(Family family, const std::string& text) noexcept {
   IpAddress address{};
-  if (text.find('\0') != std::string::npos || !read_ip(domain_of(family), text, address)) return std::nullopt;
+  if (text.contains('\0') || !read_ip(domain_of(family), text, address)) return std::nullopt;
   return address;
 }
 

@@ -79,8 +79,8 @@ Problem set_confirm(Settings& settings, const std::string& value) {
 }
 
 Problem set_path(std::string& field, const std::string& value) {
-  if (value.find('\0') != std::string::npos) return "a path can't contain a zero byte";
-  if (value.find("-----BEGIN") != std::string::npos) return "the value must be the path of a file, not its content";
+  if (value.contains('\0')) return "a path can't contain a zero byte";
+  if (value.contains("-----BEGIN")) return "the value must be the path of a file, not its content";
   field = value;
   return std::nullopt;
 }

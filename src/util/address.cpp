@@ -74,9 +74,9 @@ Parsed parse_address(std::string_view text) {
       return wrong("character " + std::to_string(zero + 1) + " is a zero byte, which is not allowed in a path");
     return Address{Address::Kind::unix_socket, std::string{path}, 0};
   }
-  if (text.find("://") != std::string_view::npos) return wrong("this is a URL, not an address; write host:port");
-  if (text.find(',') != std::string_view::npos) return wrong("several nodes in one entry; use one entry per node");
-  if (text.starts_with('[') && text.find('%') != std::string_view::npos)
+  if (text.contains("://")) return wrong("this is a URL, not an address; write host:port");
+  if (text.contains(',')) return wrong("several nodes in one entry; use one entry per node");
+  if (text.starts_with('[') && text.contains('%'))
     return wrong("an IPv6 address with a zone (after %) is not supported");
   const auto odd =
       std::ranges::find_if_not(text, [](char c) { return is_in_names(c) || c == ':' || c == '[' || c == ']'; });
@@ -87,7 +87,7 @@ Parsed parse_address(std::string_view text) {
   if (colon == std::string_view::npos) return wrong("no port; write host:port");
   Address address{Address::Kind::name, std::string{text.substr(0, colon)}, 0};
   if (address.host.empty()) return wrong("no host; write host:port");
-  if (address.host.find(':') != std::string::npos) return wrong("an IPv6 address needs brackets; write [address]:port");
+  if (address.host.contains(':')) return wrong("an IPv6 address needs brackets; write [address]:port");
   if (!is_host_name(address.host)) return wrong("not a host name");
   if (parse_ip(Family::ipv4, address.host)) address.kind = Address::Kind::ipv4;
   return with_port(std::move(address), text.substr(colon + 1));

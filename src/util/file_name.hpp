@@ -18,10 +18,10 @@ namespace norikv::util {
   constexpr std::size_t longest_extension = 6;  // "bundle"
   const std::size_t dot = path.rfind('.');
   const bool has_extension = dot != std::string_view::npos && path.size() - dot - 1 <= longest_extension;
-  const bool has_folder = path.find('/') != std::string_view::npos;
+  const bool has_folder = path.contains('/');
   const bool has_capitals = std::ranges::any_of(path, [](char letter) { return letter >= 'A' && letter <= 'Z'; });
   const bool looks_like_path = has_extension || (has_folder && !has_capitals);
-  const bool is_url = path.find("://") != std::string_view::npos;  // which can have a password
+  const bool is_url = path.contains("://");  // which can have a password
   const bool is_one_plain_line = escaped(path) == path;
   return looks_like_path && !is_url && is_one_plain_line ? "the file " + std::string{path} : "the file";
 }

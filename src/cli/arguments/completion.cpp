@@ -13,7 +13,7 @@ namespace {
 std::string with_backslashes(std::string_view text, std::string_view special) {
   std::string escaped;
   for (const char letter : text) {
-    if (special.find(letter) != std::string_view::npos) escaped += '\\';
+    if (special.contains(letter)) escaped += '\\';
     escaped += letter;
   }
   return escaped;
@@ -102,7 +102,7 @@ std::string fish_lines(std::string_view condition, const CommandDescription& com
 }  // namespace
 
 std::string OptionDescription::choices() const {
-  std::string words = type.find('|') == std::string::npos ? "" : type;
+  std::string words = type.contains('|') ? type : "";
   std::ranges::replace(words, '|', ' ');
   return words;
 }

@@ -59,8 +59,7 @@ std::string help_paragraphs(std::string_view text) {
     const bool is_running = !line.empty() && !line.starts_with("  ");
     if (!is_running || line.starts_with("--json:")) end_running();
     if (is_running) {
-      if (!running.empty() &&
-          !(running.ends_with(',') && line.starts_with('"') && running.find('{') != std::string::npos))
+      if (!running.empty() && !(running.ends_with(',') && line.starts_with('"') && running.contains('{')))
         running += ' ';
       running += line;
     } else if (const std::size_t gap = line.find("  ", 2); gap != std::string_view::npos) {

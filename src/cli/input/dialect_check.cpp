@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::string_view may_be_escapes = R"(every backslash may be an escape, such as \n)";
 
-bool has_backslash(std::string_view cell) { return cell.find('\\') != std::string_view::npos; }
+bool has_backslash(std::string_view cell) { return cell.contains('\\'); }
 
 bool has_backslash_as_text(const Row& row) {
   return std::ranges::any_of(row.cells,

@@ -22,7 +22,7 @@ bool begins_like_json(Text& text) {
     std::string start;
     for (int taken = 0; taken < max_white_space && start.size() < 2 && text.peek() != Text::end; ++taken) {
       const auto byte = static_cast<char>(text.take());
-      if (util::white_space.find(byte) == std::string_view::npos) start += byte;
+      if (!util::white_space.contains(byte)) start += byte;
     }
     return start.find_first_of("{[") == 0 && (start.size() == 1 || start.find_first_of("{}[]\"'", 1) == 1);
   });

@@ -110,8 +110,8 @@ class FieldCollector final : public nlohmann::json::json_sax_t {
 
 /// The cause in a message of the library, without its position in the object and the text that it quotes.
 std::string json_cause(std::string_view message) {
-  if (message.find("UTF-8") != std::string_view::npos) return fmt::format("a string is not UTF-8: {}", encoding_advice);
-  if (message.find("number overflow") != std::string_view::npos) return "a number is beyond 1e308: put it in quotes";
+  if (message.contains("UTF-8")) return fmt::format("a string is not UTF-8: {}", encoding_advice);
+  if (message.contains("number overflow")) return "a number is beyond 1e308: put it in quotes";
   if (const std::size_t dash = message.find(" - "); dash != std::string_view::npos) message.remove_prefix(dash + 3);
   return fmt::format("invalid JSON: {}", message.substr(0, message.find("; last read")));
 }

@@ -19,7 +19,7 @@ namespace {
 std::pair<std::string_view, std::string_view> look_of(const Record& line) {
   std::string_view text = trimmed(line.key);
   if (text.size() > 1 && text.ends_with(',')) text.remove_suffix(1);
-  const auto has = [&line](std::string_view part) { return line.key.find(part) != std::string::npos; };
+  const auto has = [&line](std::string_view part) { return line.key.contains(part); };
   const bool is_string =
       text.size() > 1 && text.starts_with('"') && text.ends_with('"') && !has("\",\"") && !has("\";\"");
   const bool is_array = text == "[" || (text.starts_with('[') && text.ends_with(']'));
@@ -32,10 +32,10 @@ std::pair<std::string_view, std::string_view> look_of(const Record& line) {
 
 /// Whether it is the line that psql and similar programs draw below a header.
 bool is_rule(const Record& line) {
-  return line.key.find("---") != std::string::npos && line.key.find_first_not_of("-+| ") == std::string::npos;
+  return line.key.contains("---") && line.key.find_first_not_of("-+| ") == std::string::npos;
 }
 
-bool has_space(const Record& line) { return line.key.find(' ') != std::string::npos; }
+bool has_space(const Record& line) { return line.key.contains(' '); }
 
 /// Returns no cells if the line is not a valid row.
 std::vector<std::string> split_row(const std::string& line, Dialect dialect) {
@@ -109,7 +109,7 @@ std::optional<InputError> doubt_about_list(const std::vector<Record>& first_line
   // Spaces are common in a title, so the first line counts only if there is no other.
   const auto rows = std::span{first_lines}.subspan(first_lines.size() > 1 ? 1 : 0);
   if (rows.empty() || 2 * std::ranges::count_if(rows, has_space) < std::ssize(rows)) return std::nullopt;
-  const auto has_inner_space = [](const Record& line) { return trimmed(line.key).find(' ') != std::string_view::npos; };
+  const auto has_inner_space = [](const Record& line) { return trimmed(line.key).contains(' '); };
   if (const auto row = std::ranges::find_if(rows, has_inner_space); row != rows.end())
     return doubt(*row, "a row of a table with spaces", "keep only the keys, as with awk '{print $1}'");
   return doubt(*std::ranges::find_if(rows, has_space), "a key with white space around it", "remove the white space");

@@ -25,7 +25,7 @@ class RowScanner {
       if (is_quoted) take_quoted(cell);
       if (dialect_.has_escapes) take_escaped(cell);
       while (!at_end_of_cell()) append(cell, text_.take(), "");
-      row_.has_unquoted_tab |= !is_quoted && cell.find('\t') != std::string::npos;
+      row_.has_unquoted_tab |= !is_quoted && cell.contains('\t');
     } while (!text_.at_line_end() && text_.take() != Text::end);
     return std::move(row_);
   }

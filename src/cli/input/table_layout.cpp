@@ -48,8 +48,8 @@ Readings read_ahead(Text& text, const std::string& delimiters, const InputOption
       readings.emplace(delimiter, text.look_ahead([&] { return take_row(text, dialect_of(delimiter, options)); }));
     } catch (InputError& wrong) {
       const std::string line = next_line(text);
-      const bool is_likelier = line.find(delimiter) != std::string::npos &&
-                               (delimiter == '\t' || line.find_first_of(",;\t") == std::string::npos);
+      const bool is_likelier =
+          line.contains(delimiter) && (delimiter == '\t' || line.find_first_of(",;\t") == std::string::npos);
       if (!error || is_likelier) error = std::move(wrong);
     }
   }
@@ -114,7 +114,7 @@ std::optional<InputError> explain_line(Text& text, const Readings& readings, con
 
 InputError no_header(std::uint64_t line, const std::string& text, const InputOptions& options) {
   const std::string value = !options.reads_value_field() ? "" : " and a column " + shown_field(Part::value, options);
-  const bool may_have_escapes = !options.format && text.find('\t') != std::string::npos;
+  const bool may_have_escapes = !options.format && text.contains('\t');
   const char* const format = may_have_escapes ? " (for PostgreSQL's COPY or jq's @tsv, with --format escaped-tsv)" : "";
   return {line,
           fmt::format("no header has a column {}{}; the table begins with {}: if that is an entry, pass --no-header{}; "
@@ -168,7 +168,7 @@ Field numbered_column(Part part, const Row& row, const InputOptions& options) {
 
 /// A row with a tab can be valid TSV without quoting, even if its quotes rule out TSV with quoting.
 void refuse_tab_as_text(const Readings& readings, const std::string& delimiters) {
-  if (delimiters.find('\t') == std::string::npos || readings.contains('\t')) return;
+  if (!delimiters.contains('\t') || readings.contains('\t')) return;
   for (const auto& [delimiter, row] : readings) {
     if (row.cells.size() == 1 || !row.has_unquoted_tab) continue;
     throw InputError{row.line,

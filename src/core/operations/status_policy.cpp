@@ -163,8 +163,7 @@ void refine_vectors(Verdict& verdict, const Reply& reply, wire::Method method) {
 // not lead it either.
 void refine_admin(Verdict& verdict, const Reply& reply) {
   const std::string_view text = reply.message;
-  const bool elsewhere =
-      reply.status == failed_precondition && text.find("is not leader on this node") != std::string_view::npos;
+  const bool elsewhere = reply.status == failed_precondition && text.contains("is not leader on this node");
   if (!elsewhere && reply.status != not_found) return;
   verdict.failure = Failure::not_leader;
   verdict.code = elsewhere ? ErrorCode::not_leader : ErrorCode::not_found;

@@ -37,7 +37,7 @@ constexpr Duration longest_lookup = std::chrono::seconds{8};
 // gRPC parses a target as a URI; these characters need no escaping in its path.
 bool plain_in_uri(char c) noexcept {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-         std::string_view("/:@-._~!$&'()*+,;=").find(c) != std::string_view::npos;
+         std::string_view("/:@-._~!$&'()*+,;=").contains(c);
 }
 
 std::string percent_encoded(std::string_view text) {

@@ -76,8 +76,7 @@ constexpr KnownText known_texts[] = {
 bool says(std::string_view text, Says what) noexcept {
   return std::ranges::any_of(known_texts, [&](const KnownText& known) {
     if (known.what != what) return false;
-    return known.where == Where::start ? text.starts_with(known.words)
-                                       : text.find(known.words) != std::string_view::npos;
+    return known.where == Where::start ? text.starts_with(known.words) : text.contains(known.words);
   });
 }
 

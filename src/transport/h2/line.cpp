@@ -163,7 +163,7 @@ void Line::dial_next() {
 void Line::attempt_failed(Dialled dialled, const std::string& why) {
   dialled_ = std::max(dialled_, dialled);
   // Collects all errors, because an earlier address may have the relevant one, such as a wrong certificate.
-  if (failures_.find(why) == std::string::npos) failures_ += (failures_.empty() ? "" : "; ") + why;
+  if (!failures_.contains(why)) failures_ += (failures_.empty() ? "" : "; ") + why;
   if (plan_.has_next() && wanted()) return dial_next();
   if (trying_.empty()) give_up(failures_ + (lookup_ != nullptr ? "; its name is still being looked up" : ""));
 }

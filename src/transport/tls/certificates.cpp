@@ -51,8 +51,7 @@ Checked<std::chrono::system_clock::time_point> end_of(X509* certificate) {
 }  // namespace
 
 Checked<std::string> read_pem_file(const std::string& path, const std::string& name) {
-  if (path.find("-----BEGIN") != std::string::npos)
-    return tl::unexpected<std::string>("takes the path of a file, not its content");
+  if (path.contains("-----BEGIN")) return tl::unexpected<std::string>("takes the path of a file, not its content");
   const platform::InputFile file{path, platform::InputFile::Opening::waits};
   std::string bytes;
   std::array<char, 4096> block{};
@@ -85,9 +84,8 @@ Checked<CertificateFacts> check_certificate(const std::string& pem) {
 
 Checked<void> check_key(const std::string& pem) {
   if (pem::read_key(pem) != nullptr) return {};
-  if (pem.find("ENCRYPTED") != std::string::npos)
-    return refused("is encrypted with a passphrase; provide an unencrypted key");
-  if (pem.find("PRIVATE KEY-----") == std::string::npos) return refused("holds no private key in the PEM format");
+  if (pem.contains("ENCRYPTED")) return refused("is encrypted with a passphrase; provide an unencrypted key");
+  if (!pem.contains("PRIVATE KEY-----")) return refused("holds no private key in the PEM format");
   return refused("holds a private key that can't be read (" + pem::take_reason() + ")");
 }
 
