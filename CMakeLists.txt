@@ -1,7 +1,7 @@
 # For FetchContent and add_subdirectory: the targets norikv::norikv, norikv::testing and norikv::prometheus (docs/building.md).
 # Meson describes the build. This file gives it the parent's compiler, flags and libraries, and builds a library when a
 # target links it.
-cmake_minimum_required(VERSION 3.20)
+cmake_minimum_required(VERSION 4.4)
 project(norikv LANGUAGES CXX)
 
 option(NORIKV_GRPC "The client has the transport grpc. Without it, it has only h2, and is much smaller" ON)

@@ -254,9 +254,9 @@ ensure_packages() {
 is_older() { [[ $1 =~ ^v?([0-9]+) ]] && ((BASH_REMATCH[1] < $2)); }
 
 check_versions() {
-  local version macros compiler=g++ macro=__GNUC__ oldest=12
+  local version macros compiler=g++ macro=__GNUC__ oldest=16
   macros=$(${CXX:-c++} -dM -E -x c++ /dev/null 2>/dev/null) || true
-  [[ $macros != *__clang_major__* ]] || compiler=clang macro=__clang_major__ oldest=14
+  [[ $macros != *__clang_major__* ]] || compiler=clang macro=__clang_major__ oldest=22
   version=$(sed -n "s/^#define $macro //p" <<<"$macros")
   ! is_older "$version" $oldest ||
     note "dev: warning: $compiler $version is too old, and the build may fail. Install $compiler $oldest or later, delete the" \
@@ -269,9 +269,9 @@ check_versions() {
 }
 
 require_node() {
-  local advice='install Node 18 or later with its headers (Debian: nodejs, npm and libnode-dev)'
+  local advice='install Node 26 or later with its headers, for example from nodejs.org'
   { present command:node && present command:npm; } || fail "node or npm is missing: $advice"
-  ! is_older "$(node --version)" 18 || fail "Node $(node --version) is too old: $advice"
+  ! is_older "$(node --version)" 26 || fail "Node $(node --version) is too old: $advice"
 }
 
 require_micromamba() {
@@ -295,18 +295,14 @@ find_formatter() {
   logged build/dev-logs/formatter.log "$own/bin/pip" install clang-format==14.0.6
 }
 
-# Sets `tidier`. Debian 13 lacks version 14, which could not read its standard library either. Version 22 is much faster
-# than the others there, because it skips the system's headers.
+# Sets `tidier`.
 find_tidier() {
-  present command:clang-tidy-14 || try_to_install clang-tidy-14 clang-tidy-22 || true
-  if present command:clang-tidy-14; then
-    tidier=clang-tidy-14
-  elif present command:clang-tidy-22; then
-    note "dev: clang-tidy 14 is not available, so version 22 runs without some of its checks"
-    tidier=$PWD/.ci/clang-tidy-22
+  present command:clang-tidy-22 || try_to_install clang-tidy-22 || true
+  if present command:clang-tidy-22; then
+    tidier=clang-tidy-22
   elif present command:clang-tidy; then
     tidier=clang-tidy
   else
-    fail "clang-tidy is missing: install version 14 or 22"
+    fail "clang-tidy is missing: install version 22"
   fi
 }

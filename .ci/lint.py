@@ -66,7 +66,7 @@ def compiler_flags(build: Path) -> dict[Path, Flags]:
     for unit in json.loads((build / "compile_commands.json").read_text()):
         words = shlex.split(unit["command"].replace("-isystem ", "-isystem"))
         for source in re.findall(r"#include<(.*)>", (build / unit["file"]).read_text()):
-            flags[Path(source).resolve()] = tuple(word for word in words if word.startswith(("-I", "-isystem", "-D", "-std")))
+            flags[Path(source).resolve()] = tuple(word for word in words if word.startswith(("-I", "-isystem", "-D", "--std")))
     return flags
 
 

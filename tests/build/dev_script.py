@@ -164,8 +164,8 @@ class Dev(ParentProject):
         os.environ["MESON_VERSION"] = "0.61.2"
         self.assertRegex(run(self.dev, "demo", fails=True), r"Meson 0\.61\.2 is too old: 1\.0 .*pipx install meson")
         del os.environ["MESON_VERSION"]
-        for macros, old in (("__GNUC__ 11", "g++ 11"), ("__GNUC__ 4\n#define __clang_major__ 13", "clang 13"),
-                            ("__GNUC__ 12", None), ("__GNUC__ 4\n#define __clang_major__ 14", None)):
+        for macros, old in (("__GNUC__ 15", "g++ 15"), ("__GNUC__ 4\n#define __clang_major__ 21", "clang 21"),
+                            ("__GNUC__ 16", None), ("__GNUC__ 4\n#define __clang_major__ 22", None)):
             self.write("programs/c++", f"#!/bin/sh\necho '#define {macros}'\n")
             (self.folder / "build" / "build.ninja").unlink(missing_ok=True)
             said = run(self.dev, "demo")
@@ -173,8 +173,8 @@ class Dev(ParentProject):
                 self.assertIn(f"{old} is too old", said)
             else:
                 self.assertNotIn("too old", said)
-        self.write("programs/node", "#!/bin/sh\necho v12.22.9\n")
-        self.assertIn("Node v12.22.9 is too old", run(self.dev, "node", fails=True))
+        self.write("programs/node", "#!/bin/sh\necho v24.1.0\n")
+        self.assertIn("Node v24.1.0 is too old", run(self.dev, "node", fails=True))
 
     def test_sanitizers(self) -> None:
         """with the options of ./dev sanitize, a report ends a program with a signal"""
@@ -203,7 +203,7 @@ class Dev(ParentProject):
         self.install_all()
         ci = self.write(".ci/run", (ROOT / ".ci" / "run").read_text())
         self.write("programs/clang-format-14", "#!/bin/sh\n")
-        self.write("programs/clang-tidy-14", "#!/bin/sh\n")
+        self.write("programs/clang-tidy-22", "#!/bin/sh\n")
         self.write("ensurepip.py", "")
         self.write("build/src/cli/norikv", "#!/bin/sh\n")
         self.write(".ci/lint.py", "raise SystemExit('a finding')")

@@ -78,7 +78,7 @@ class Alone(unittest.TestCase):
 
     def test_clang(self):
         """each public header compiles alone with clang++"""
-        self.check_all("clang++-14", "clang++")
+        self.check_all("clang++-22", "clang++")
 
 
 class Headers(unittest.TestCase):
@@ -118,7 +118,7 @@ class Headers(unittest.TestCase):
               c.close({.grace = 2s}); c.close(nullptr); c.close({}, {}); c.drain({}); c.when_room(1, {});
               std::bind_front(&norikv::Client::post, &c)([] {});
             }"""
-        for compiler in filter(shutil.which, ("c++", "clang++-14")):
+        for compiler in filter(shutil.which, ("c++", "clang++-22")):
             self.assertEqual(compile_alone(compiler, source).stderr, "")
 
     def test_wrong_function_for_operator(self):
@@ -132,7 +132,7 @@ class Headers(unittest.TestCase):
         source = "#include <norikv/client.hpp>\nusing namespace norikv;\nvoid calls(Client& c) {\n"
         source += "".join(f"static_cast<void>(c.load().{call});\n" for call in wrong) + "}"
         expected = sorted(re.findall(r"filter|map|distinct_until_changed|debounce", call)[-1] for call in wrong)
-        for compiler in filter(shutil.which, ("c++", "clang++-14")):
+        for compiler in filter(shutil.which, ("c++", "clang++-22")):
             errors = re.findall(r"error: .*", compile_alone(compiler, source).stderr)
             self.assertEqual(sorted(re.sub(r".*\b(\w+) needs .*", r"\1", error) for error in errors), expected)
 
@@ -145,7 +145,7 @@ class Headers(unittest.TestCase):
             """
         keys = ["std::tie(e.base)", "std::optional{std::pair{0, std::tie(e.unique)}}"]
         calls = "".join(f"(void)source.distinct_until_changed([](const Event& e) {{ return {key}; }});\n" for key in keys)
-        for compiler in filter(shutil.which, ("c++", "clang++-14")):
+        for compiler in filter(shutil.which, ("c++", "clang++-22")):
             errors = re.findall(r"error: .*", compile_alone(compiler, start + calls + "}", "-Wno-error").stderr)
             self.assertEqual(["use its address" in error for error in errors], [True] * len(keys), errors)
 
@@ -168,7 +168,7 @@ class Headers(unittest.TestCase):
         awaited = ["View{e}", "std::tie(e)", "std::optional<View>{e}"]
         calls = [f"(void){mapped(view)}.debounce({{}});" for view in debounced]
         calls += [f"norikv::coro::Events{{{mapped(view)}}};" for view in awaited + ["std::tuple{e, 0}"]]
-        for compiler in filter(shutil.which, ("c++", "clang++-14")):
+        for compiler in filter(shutil.which, ("c++", "clang++-22")):
             errors = re.findall(r"error: .*", compile_alone(compiler, start + "\n".join(calls) + "}", "-Wno-error").stderr)
             self.assertEqual([bool(re.search("owns? (its|their) data", error)) for error in errors],
                              [True] * len(debounced + awaited), errors)
@@ -199,7 +199,7 @@ class Headers(unittest.TestCase):
               subject.observable().debounce({}).subscribe({}).detach();
               subject.publish({});
             }"""
-        for compiler in filter(shutil.which, ("c++", "clang++-14")):
+        for compiler in filter(shutil.which, ("c++", "clang++-22")):
             self.assertEqual(compile_alone(compiler, source).stderr, "")
 
     def test_no_task_from_lambda(self) -> None:
@@ -223,7 +223,7 @@ class Headers(unittest.TestCase):
                   .map([](const auto& event) { return event.after.has_value(); }).distinct_until_changed().take(1);
             }
             void feed(Subject<KeyEvent>& subject) { chain(subject.observable()).subscribe({}).detach(); subject.publish({}); }"""
-        for compiler in filter(shutil.which, ("c++", "clang++-14")):
+        for compiler in filter(shutil.which, ("c++", "clang++-22")):
             self.assertEqual(compile_alone(compiler, source).stderr, "")
 
     def test_wrapped_bulk_result(self) -> None:

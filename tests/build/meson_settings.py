@@ -38,7 +38,7 @@ class Installed(MesonParent):
         return [unit for unit, command in compile_commands(self.build).items() if re.findall(r" -W(no-)?error(?= )", command)[-1:] == [""]]
 
     def standards(self) -> dict[str, str]:
-        return {unit: re.findall(r" -std=(\S+)", f" -std=none {command}")[-1] for unit, command in compile_commands(self.build).items()}
+        return {unit: re.findall(r" --?std=(\S+)", f" -std=none {command}")[-1] for unit, command in compile_commands(self.build).items()}
 
     def configure_alone(self, *options: str) -> str:
         self.add_programs()
@@ -97,18 +97,18 @@ class Installed(MesonParent):
         self.assertTrue(any("libnorikv_core" in unit for unit in self.strict_units()))
 
     def test_old_standard(self) -> None:
-        """all our sources get C++20 if the parent's command line has an older standard, and Meson does not warn"""
+        """all our sources get C++23 if the parent's command line has an older standard, and Meson does not warn"""
         self.add_programs()
         said = self.configure("-Dcpp_std=c++17", *ALL_PROGRAMS, grpc="enabled")
-        self.assertEqual({unit: standard for unit, standard in self.standards().items() if standard != "c++20"}, {PARENTS_UNIT: "c++17"})
+        self.assertEqual({unit: standard for unit, standard in self.standards().items() if standard != "c++23"}, {PARENTS_UNIT: "c++17"})
         self.assertNotIn("WARNING: Consider", said)
 
     def test_other_standards(self) -> None:
-        """a dialect of an old standard is raised too, and so is none, but a later standard stays"""
-        for given, wanted in {"gnu++14": "c++20", "none": "c++20", "gnu++20": "gnu++20"}.items():
+        """our own option cpp_std does not change the standard of our sources"""
+        for given in ("gnu++14", "none", "gnu++20"):
             self.build = self.folder / f"build-{given}"
             self.configure(f"-Dnorikv:cpp_std={given}")
-            self.assertEqual({standard for unit, standard in self.standards().items() if unit != PARENTS_UNIT}, {wanted})
+            self.assertEqual({standard for unit, standard in self.standards().items() if unit != PARENTS_UNIT}, {"c++23"})
 
     def test_auto_features(self) -> None:
         """the parent's --auto-features=enabled builds none of our programs, except those that our own option asks for"""
@@ -200,9 +200,9 @@ class Installed(MesonParent):
 
 class Newest(NewestMeson, Installed):
     def test_later_standard(self) -> None:
-        """a later standard on the parent's command line reaches the library; Meson 1.0 does not know this one"""
-        self.configure("-Dcpp_std=c++23")
-        self.assertEqual(set(self.standards().values()), {"c++23"})
+        """a later standard on the parent's command line applies only to the parent; Meson 1.0 does not know this one"""
+        self.configure("-Dcpp_std=c++26")
+        self.assertEqual({unit: standard for unit, standard in self.standards().items() if standard != "c++23"}, {PARENTS_UNIT: "c++26"})
 
     def test_xxhash_for_build_machine(self) -> None:
         """a cross build can use the wrap of xxHash for its own tools, with their flags; Meson 1.0 has no such subprojects"""

@@ -7,7 +7,7 @@ import unittest
 from headers import compile_alone, report
 from parent_project import ROOT, ParentProject, run
 
-CLANG = shutil.which("clang++-14") or shutil.which("clang++")
+CLANG = shutil.which("clang++-22") or shutil.which("clang++")
 NESTED_TASKS = """#include <atomic>
 #include <coroutine>
 #include <exception>

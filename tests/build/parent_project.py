@@ -13,7 +13,7 @@ from unittest import mock
 
 from without_grpc import ROOT, run
 
-COMPILERS = [name for name in ("g++", "clang++") if shutil.which(name)] or ["c++"]
+COMPILERS = [name for name in ("g++", "clang++-22") if shutil.which(name)] or ["c++"]
 JUMP = """#include <cstdio>
 #include <string>
 #include <norikv/routing.hpp>

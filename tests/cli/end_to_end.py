@@ -325,12 +325,7 @@ class Usage(Case):
 class Data(Case):
     @classmethod
     def setUpClass(cls):
-        cls.server = cls.enterClassContextManager(serving())
-
-    @classmethod
-    def enterClassContextManager(cls, manager):  # unittest has it from Python 3.11 on, as enterClassContext
-        cls.addClassCleanup(manager.__exit__, None, None, None)
-        return manager.__enter__()
+        cls.server = cls.enterClassContext(serving())
 
     def norikv(self, *arguments):
         """The arguments of a command for this cluster."""

@@ -16,7 +16,7 @@ sys.path.insert(0, str(ROOT / "tests" / "support"))
 import report  # noqa: E402
 
 DEPLOY = ROOT / "deploy"
-VALIDATORS = ["check-jsonschema==0.39.0", "kubernetes-validate==1.37.0"]
+VALIDATORS = ["check-jsonschema==0.40.0", "kubernetes-validate==1.37.0"]
 tools = Path(sys.argv.pop(1)).resolve() / "validators" / "bin"
 
 

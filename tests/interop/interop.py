@@ -59,8 +59,8 @@ class Interop(unittest.TestCase):
         """a server of grpc-go is understood"""
         self.need("go")
         releases = subprocess.check_output(["go", "list", "-f", "{{context.ReleaseTags}}", "runtime"], text=True)
-        if "go1.21" not in releases:
-            self.skipTest("grpc-go needs Go 1.21 or later")
+        if "go1.27" not in releases:
+            self.skipTest("grpc-go needs Go 1.27 or later")
         # Only a failed download is a reason to skip, so the build is a step of its own.
         place = self.prepare("go", "go", "mod", "download", done="server")
         subprocess.run(["go", "build", "-buildvcs=false", "-o", "server", "."], cwd=place, check=True, timeout=PATIENCE)

@@ -29,7 +29,7 @@ ANOMALIES = ("unexplained", "undecided", "one_version", "later_commit")
 @functools.cache
 def checker() -> Path:
     if shutil.which("go") is None:
-        raise unittest.SkipTest("Porcupine needs Go 1.21 or later, and there is no command go")
+        raise unittest.SkipTest("Porcupine needs Go 1.27 or later, and there is no command go")
     source, program = Path(__file__).parent / "checker", FOLDER / f"checker-{TRANSPORT}"
     fetched = subprocess.run(["go", "mod", "download"], cwd=source, capture_output=True, text=True, check=False)
     if fetched.returncode != 0:

@@ -1,6 +1,6 @@
 # The libraries that norikv depends on, and how to recognise them in a CMake project.
 include_guard(GLOBAL)
-cmake_policy(VERSION 3.19...3.20)
+cmake_policy(VERSION 4.4)
 
 # Sets these variables for a library:
 #   library_MODULES   its names in meson.build, and for pkg-config

@@ -1,7 +1,7 @@
 # Reports the programs that link norikv and a second copy of one of its libraries. That is known only at the end of the
 # top CMakeLists.txt. It needs libraries.cmake.
 include_guard(GLOBAL)
-cmake_policy(VERSION 3.19...3.20)
+cmake_policy(VERSION 4.4)
 
 # norikv_record_copy(NAME USER target SHARED boolean [VERSION version] [FOLDER folder] ADVICE text)
 # Records the copy that a target of norikv uses.

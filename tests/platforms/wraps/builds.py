@@ -67,7 +67,7 @@ class Configured(Parent):
         self.assertIn("libnorikv_h2", (self.out / "build.ninja").read_text())
 
     def test_oldest(self) -> None:
-        """the oldest supported Meson and compiler configure all wraps"""
+        """the oldest supported Meson, and the compiler version of our cross builds, configure all wraps"""
         self.check_all_wraps("oldest", "oldest")
 
     def test_newest(self) -> None:
