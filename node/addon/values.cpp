@@ -72,7 +72,6 @@ Bytes::Bytes(napi_env env, napi_value value) {
     valid_ = true;
     return;
   }
-  // Node 18 aborts in napi_get_buffer_info if the value is not a buffer.
   if (napi_is_buffer(env, value, &valid_) != napi_ok || !valid_) return;
   void* data = nullptr;
   check(env, napi_get_buffer_info(env, value, &data, &size));

@@ -3,10 +3,7 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import * as tls from 'node:tls';
-
-/** Node has this function from 22.15 on. */
-const { getCACertificates } = tls as { getCACertificates?: (type: 'default' | 'bundled' | 'extra') => string[] };
+import { getCACertificates } from 'node:tls';
 
 /** The bundles of Debian, RHEL, SUSE, and Alpine or macOS. On Windows any user may be able to create these paths. */
 const systemBundles = process.platform === 'win32' ? []
@@ -18,7 +15,7 @@ export type ProcessVariable = (name: string) => string | undefined;
 
 /** The certificates as one PEM text. If that is empty, the library chooses them. */
 export function defaultAuthorities(variable: ProcessVariable): string {
-  const listed = getCACertificates?.('default') ?? [...tls.rootCertificates, ...extraAuthorities()];
+  const listed = getCACertificates('default');
   if (!usesOpensslStore()) return listed.join('\n');
   // As in OpenSSL, an empty variable selects no certificates.
   const bundle = variable('SSL_CERT_FILE') ?? systemBundles.find((path) => isDenied(path) || existsSync(path)) ?? '';
@@ -28,13 +25,6 @@ export function defaultAuthorities(variable: ProcessVariable): string {
   const stored = new Map(files.flatMap(certificatesIn).map((pem) => [withoutWhitespace(pem), pem]));
   for (const pem of listed) stored.delete(withoutWhitespace(pem));
   return [...listed, ...[...stored.values()].filter(isReadable)].join('\n');
-}
-
-/** Like Node, this skips certificates with trust settings, and stops at the first damaged certificate. */
-function extraAuthorities(): string[] {
-  const found = certificatesIn(process.env.NODE_EXTRA_CA_CERTS ?? '').filter((pem) => !pem.includes('BEGIN TRUSTED'));
-  const damaged = found.findIndex((pem) => !isReadable(pem));
-  return damaged < 0 ? found : found.slice(0, damaged);
 }
 
 /** Node has no API that reports this mode or lists the store, so this follows its flags and its build settings. */
@@ -48,14 +38,12 @@ function usesOpensslStore(): boolean {
 
 /** Whether Node's default list has just these parts. If not, `tls.setDefaultCACertificates` has replaced the store. */
 function listsOnly(...parts: ('bundled' | 'extra')[]): boolean {
-  if (getCACertificates === undefined) return true;
   return getCACertificates('default').join() === parts.flatMap((part) => getCACertificates(part)).join();
 }
 
 /** Whether Node's permission model forbids reading the path. Even `existsSync` would throw then. */
 function isDenied(path: string): boolean {
-  const { permission } = process as { permission?: { has(scope: 'fs.read', path: string): boolean } };
-  return path !== '' && permission?.has('fs.read', path) === false;
+  return path !== '' && process.permission?.has('fs.read', path) === false;
 }
 
 /** OpenSSL trusts only the files that `openssl rehash` has named, such as 1a2b3c4d.0. */

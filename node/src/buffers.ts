@@ -11,7 +11,7 @@ export function warnIfDetached(name: string, bytes: Bytes): void {
   process.emitWarning(message, { type: 'NorikvWarning', code: 'NORIKV_DETACHED_BUFFER' });
 }
 
-/** `ArrayBuffer.detached` needs Node 21, but in every version the methods of an array without memory throw. */
+/** The methods of an array without memory throw. `ArrayBuffer.detached` would miss a buffer that has shrunk. */
 function hasMemory(bytes: Uint8Array): boolean {
   try {
     bytes.keys();

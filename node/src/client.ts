@@ -10,7 +10,6 @@ import {
 import type { ClientEvents, ClusterState, MemberEvent, Stats, TopologyEvent } from './cluster';
 import { Codec, type WithEncoding } from './codec';
 import { findTotalShards } from './connect';
-import { asyncDispose } from './dispose';
 import { endingAtOnce, type Loop } from './ending';
 import { type BulkResult, toError } from './errors';
 import { Events, hasUserListener } from './events';
@@ -280,7 +279,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
     }
   }
 
-  [asyncDispose](): Promise<void> {
+  [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { inspect } from 'node:util';
-import { isArrayBufferView, isBoxedPrimitive, isDate, isMap, isNativeError, isNumberObject, isSet } from 'node:util/types';
+import { isArrayBufferView, isBoxedPrimitive, isDate, isMap, isNumberObject, isSet } from 'node:util/types';
 
 import { checkBytes, isBytes, kindOf, typeError, wrongType } from './checks';
 import { invalid } from './errors';
@@ -84,7 +84,7 @@ function isLostInJson(value: unknown, isElement: boolean): boolean {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return false;
   if (typeof (value as PromiseLike<unknown>).then === 'function') return true;  // a forgotten `await`
   if (kindOf(value) === 'Object' || isBoxedPrimitive(value)) return false;
-  return isMap(value) || isSet(value) || isNativeError(value) || isArrayBufferView(value) || Object.keys(value).length === 0;
+  return isMap(value) || isSet(value) || Error.isError(value) || isArrayBufferView(value) || Object.keys(value).length === 0;
 }
 
 /** Throws a SyntaxError that names the key. It omits the parser's error, which quotes the value. */

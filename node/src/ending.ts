@@ -1,5 +1,3 @@
-import { asyncDispose } from './dispose';
-
 export type Loop<Event> = AsyncGenerator<Event, void, undefined>;
 
 /**
@@ -13,11 +11,8 @@ export function endingAtOnce<Event>(generate: (ended: AbortSignal) => Loop<Event
     ending.abort();
     return method.call(loop, argument);
   };
-  const methods = {
-    return: afterEnding(loop.return),
-    throw: afterEnding(loop.throw),
-    [asyncDispose]: async () => void (await loop.return()),
-  };
+  // The inherited disposal calls `return`.
+  const methods = { return: afterEnding(loop.return), throw: afterEnding(loop.throw) };
   // An assignment would throw under --frozen-intrinsics, where the inherited methods are read-only.
   return Object.defineProperties(loop, Object.getOwnPropertyDescriptors(methods));
 }

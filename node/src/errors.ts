@@ -1,5 +1,4 @@
 import { inspect } from 'node:util';
-import { isNativeError } from 'node:util/types';
 
 import type { Bytes } from './options';
 
@@ -146,7 +145,7 @@ export function messageOf(thrown: unknown): string {
 
 /** In Jest's sandbox, errors of Node itself are not instances of the global `Error`. */
 export function isError(value: unknown): value is Error {
-  return value instanceof Error || isNativeError(value);
+  return value instanceof Error || Error.isError(value);
 }
 
 export function invalid(message: string): NorikvError {

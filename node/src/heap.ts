@@ -14,7 +14,7 @@ export function oldGenerationLimit(): number {
 
 /** The most bytes that the young generation may have. */
 function youngGenerationLimit(): number {
-  const byDefault = (Number.parseInt(process.versions.node, 10) > 22 ? 192 : 48) * mebibyte;
+  const byDefault = 96 * mebibyte;
   const ofWorker = (resourceLimits.maxYoungGenerationSizeMb ?? 0) * mebibyte;
   const semiSpace = Math.max(byDefault / 3, ofWorker / 3, sizeFlag('max-semi-space-size') ?? 0);
   // V8 rounds a semi-space up to a power of two. It has two of them, and as much again for large objects.

@@ -7,7 +7,6 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
 import { checkOptions } from './checks';
-import { asyncDispose } from './dispose';
 import type { ClientOptions } from './options';
 import type { ServerOptions } from './testing_options';
 import { now, setTimeout } from './timers';
@@ -106,7 +105,7 @@ export class Server {
     await exit(this.#cleaner);
   }
 
-  [asyncDispose](): Promise<void> {
+  [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 

@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 
 import { checkOptions } from './checks';
-import { asyncDispose } from './dispose';
 import type { ClientOptions } from './options';
 import { requirePosix, startTimeout, urlsOf } from './server';
 import type { ServeOptions } from './testing_options';
@@ -91,5 +90,5 @@ export async function serve(options: ServeOptions = {}): Promise<Cluster> {
     kill();
     await ended;
   };
-  return { ...urlsOf(nodes, totalShards), options: { nodes, totalShards }, close, [asyncDispose]: close } as Cluster;
+  return { ...urlsOf(nodes, totalShards), options: { nodes, totalShards }, close, [Symbol.asyncDispose]: close };
 }

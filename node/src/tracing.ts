@@ -1,4 +1,4 @@
-import * as diagnostics from 'node:diagnostics_channel';
+import { tracingChannel } from 'node:diagnostics_channel';
 
 import type { Bytes } from './options';
 
@@ -12,14 +12,10 @@ export interface TracedCall {
   error?: unknown;
 }
 
-// Node has tracing channels since 18.19.
-const channel = diagnostics.tracingChannel?.('norikv:call') as diagnostics.TracingChannel | undefined;
+const channel = tracingChannel<TracedCall & { client: object }>('norikv:call');
 
 /** Runs a call, and publishes its events if there are subscribers. */
 export function traced<T>(client: object, operation: string, key: Bytes | undefined, call: () => Promise<T>): Promise<T> {
-  // `channel.hasSubscribers` needs Node 20.13.
-  const subscribed = channel !== undefined && (channel.start.hasSubscribers || channel.end.hasSubscribers ||
-    channel.asyncStart.hasSubscribers || channel.asyncEnd.hasSubscribers || channel.error.hasSubscribers);
-  if (!subscribed) return call();
-  return channel.tracePromise(call, { client, operation, key } satisfies TracedCall & { client: object }) as unknown as Promise<T>;
+  if (!channel.hasSubscribers) return call();
+  return channel.tracePromise(call, { client, operation, key });
 }

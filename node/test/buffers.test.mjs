@@ -14,12 +14,10 @@ const wipe = (bytes) => bytes.fill(0);
 test('a put stores the bytes that it was given, although the array is then wiped, detached or resized', async (t) => {
   const client = prefixed(t, 'value:');
   const memory = new WebAssembly.Memory({ initial: 1 });
-  const changes = [[bytesOf('new'), wipe], [bytesOf('new'), detach], [Buffer.from(memory.buffer, 8, 3).fill('new'), () => memory.grow(1)]];
-  if ('resize' in ArrayBuffer.prototype) {
-    const resizable = new Uint8Array(new ArrayBuffer(3, { maxByteLength: 8 }));
-    resizable.set(bytesOf('new'));
-    changes.push([resizable, ({ buffer }) => buffer.resize(2)]);
-  }
+  const resizable = new Uint8Array(new ArrayBuffer(3, { maxByteLength: 8 }));
+  resizable.set(bytesOf('new'));
+  const changes = [[bytesOf('new'), wipe], [bytesOf('new'), detach], [Buffer.from(memory.buffer, 8, 3).fill('new'), () => memory.grow(1)],
+    [resizable, ({ buffer }) => buffer.resize(2)]];
   for (const [index, [value, change]] of changes.entries()) {
     const call = client.put(`${index}`, value);
     change(value);

@@ -308,7 +308,7 @@ test('close can wait without end for calls', async (t) => {
 
 test('a client closes at the end of its scope', async () => {
   const client = new Client(options);
-  await client[Symbol.asyncDispose ?? Symbol.for('nodejs.asyncDispose')]();
+  await client[Symbol.asyncDispose]();
   await assert.rejects(client.get('key'), { code: 'CLOSED' });
 });
 

@@ -76,7 +76,7 @@ test('a stall of the event loop does not expire queued calls', async (t) => {
   assert.equal(client.stats().queued, 1);
 });
 
-test('a tracer sees each call once, with its result or error', { skip: !diagnostics.tracingChannel }, async (t) => {
+test('a tracer sees each call once, with its result or error', async (t) => {
   const client = support.client(t, { ...options, keyPrefix: 'traced/' });
   const channel = diagnostics.tracingChannel('norikv:call');
   const seen = [];

@@ -16,7 +16,7 @@ test('return, throw, disposal and a destroyed stream end every iterator while it
   const ends = [
     (loop) => loop.return(),
     (loop) => assert.rejects(loop.throw(mine), mine),
-    (loop) => loop[Symbol.asyncDispose ?? Symbol.for('nodejs.asyncDispose')](),
+    (loop) => loop[Symbol.asyncDispose](),
     (loop) => once(Readable.from(loop).destroy(), 'close'),
     (loop) => once(Readable.from(loop).destroy(mine), 'error'),
   ];

@@ -190,7 +190,7 @@ test('the worker of the README reports a version, or an error with its code and 
   assert.ok(error.message);
 });
 
-test('the tracing of the README reports a call', { skip: !(await import('node:diagnostics_channel')).tracingChannel }, async () => {
+test('the tracing of the README reports a call', async () => {
   assert.match(await outputOf('tracingChannel', start, "await client.get('key');"), /^get [\d.]+ undefined\n$/);
 });
 

@@ -115,17 +115,15 @@ test("OpenSSL's store includes the hashed files of SSL_CERT_DIR, and adds to NOD
   assert.deepEqual(await trustWith({ SSL_CERT_FILE: 'missing.pem', NODE_EXTRA_CA_CERTS: 'unhashed/ca.pem' }), trusted);
 });
 
-/** A prelude that imitates Node 22.15 or later. Its default list is the bundled one, or empty as with --use-openssl-ca. */
-function newerNode({ listsBundled, defines = [] }) {
-  return `
-    Object.defineProperty(process, 'config', { value: { ...process.config, target_defaults: { defines: ${JSON.stringify(defines)} } } });
-    tls.getCACertificates = (type) => (type === 'bundled' || (type === 'default' && ${listsBundled}) ? tls.rootCertificates : []);`;
+/** A prelude that imitates a Node that was built with these definitions. */
+function builtWith(defines) {
+  return `Object.defineProperty(process, 'config', { value: { ...process.config, target_defaults: { defines: ${JSON.stringify(defines)} } } });`;
 }
 
-test("OpenSSL's store is trusted in a newer Node that was built to use it", support.onHost, async (t) => {
+test("OpenSSL's store is trusted in a Node that was built to use it", support.onHost, async (t) => {
   const options = await support.maybeSecure(t, true);
   writeFileSync('built.pem', options.tls.ca);
-  const trusts = async (defines) => (await trustOf(options, [], { SSL_CERT_FILE: 'built.pem' }, newerNode({ listsBundled: true, defines }))).norikv;
+  const trusts = async (defines) => (await trustOf(options, [], { SSL_CERT_FILE: 'built.pem' }, builtWith(defines))).norikv;
   assert.equal(await trusts(['NODE_OPENSSL_CERT_STORE']), true);
   assert.equal(await trusts([]), false);
 });
@@ -133,9 +131,9 @@ test("OpenSSL's store is trusted in a newer Node that was built to use it", supp
 test("such a Node's store is not trusted once the program has kept only the extra certificates", support.onHost, async (t) => {
   const options = await support.maybeSecure(t, true);
   writeFileSync('dropped.pem', options.tls.ca);
-  const prelude = `${newerNode({ listsBundled: true, defines: ['NODE_OPENSSL_CERT_STORE'] })}
-    tls.getCACertificates = (type) => (type === 'bundled' ? tls.rootCertificates : tls.rootCertificates.slice(0, 1));`;
-  assert.equal((await trustOf(options, [], { SSL_CERT_FILE: 'dropped.pem' }, prelude)).norikv, false);
+  writeFileSync('kept.pem', tls.rootCertificates[0]);
+  const prelude = `${builtWith(['NODE_OPENSSL_CERT_STORE'])} tls.setDefaultCACertificates(tls.getCACertificates('extra'));`;
+  assert.equal((await trustOf(options, [], { SSL_CERT_FILE: 'dropped.pem', NODE_EXTRA_CA_CERTS: 'kept.pem' }, prelude)).norikv, false);
 });
 
 test('the --no-use-*-ca flags do not select a store', support.onHost, async (t) => {
@@ -160,14 +158,12 @@ test("an empty SSL_CERT_FILE or SSL_CERT_DIR does not select the system's certif
   assert.deepEqual(await trustWith({ SSL_CERT_FILE: 'missing.pem', SSL_CERT_DIR: '' }), refused);
 });
 
-const withEmptyList = tls.getCACertificates ? '' : newerNode({ listsBundled: false });
-
 test("gRPC's file does not replace OpenSSL's store, even if Node lists no certificates", support.onHost, async (t) => {
   const options = await support.maybeSecure(t, true);
   writeFileSync('signer.pem', options.tls.ca);
   writeFileSync('stranger.pem', tls.rootCertificates[0]);
   const trustWith = (store, grpc) =>
-    trustOf(options, ['--use-openssl-ca'], { SSL_CERT_FILE: store, GRPC_DEFAULT_SSL_ROOTS_FILE_PATH: grpc }, withEmptyList);
+    trustOf(options, ['--use-openssl-ca'], { SSL_CERT_FILE: store, GRPC_DEFAULT_SSL_ROOTS_FILE_PATH: grpc });
   assert.deepEqual(await trustWith('signer.pem', 'stranger.pem'), trusted);
   assert.deepEqual(await trustWith('stranger.pem', 'signer.pem'), refused);
 });
@@ -198,27 +194,21 @@ test("a certificate with trust settings counts in OpenSSL's store, but not in NO
   assert.deepEqual(await trustWith({ NODE_EXTRA_CA_CERTS: 'accepted.pem' }), refused);
 });
 
-const knownFlags = (...flags) => flags.filter((flag) => process.allowedNodeEnvironmentFlags.has(flag));
-const hasPermissions = { skip: support.onHost.skip || (knownFlags('--allow-addons').length === 0 && 'this Node is too old') };
-
-test("a part of OpenSSL's store that the permission model denies counts as empty", hasPermissions, async (t) => {
+test("a part of OpenSSL's store that the permission model denies counts as empty", support.onHost, async (t) => {
   const options = await support.maybeSecure(t, true);
   const hash = execFileSync('openssl', ['x509', '-noout', '-hash'], { input: options.tls.ca, encoding: 'utf8' }).trim();
   const denied = mkdtempSync(join(tmpdir(), 'norikv-'));
   t.after(() => rmSync(denied, { recursive: true }));
   writeFileSync(join(denied, `${hash}.0`), options.tls.ca);
   writeFileSync('allowed.pem', tls.rootCertificates[0]);
-  const [permission] = knownFlags('--permission', '--experimental-permission');
-  const flags = ['--no-warnings', '--use-openssl-ca', permission, `--allow-fs-read=${process.cwd()}`, ...knownFlags('--allow-addons', '--allow-net')];
-  const trustWith = (bundle) => trustOf(options, flags, { SSL_CERT_FILE: bundle, SSL_CERT_DIR: denied }, withEmptyList);
+  const flags = ['--no-warnings', '--use-openssl-ca', '--permission', `--allow-fs-read=${process.cwd()}`, '--allow-addons', '--allow-net'];
+  const trustWith = (bundle) => trustOf(options, flags, { SSL_CERT_FILE: bundle, SSL_CERT_DIR: denied });
   assert.deepEqual(await trustWith('allowed.pem'), { node: true, norikv: false });
   // Without any certificate the library chooses, and it can read `denied`.
   assert.deepEqual(await trustWith(undefined), trusted);
 });
 
-const canReplaceStore = { skip: support.onHost.skip || (!tls.setDefaultCACertificates && 'this Node is too old') };
-
-test("OpenSSL's store is not trusted after the program has replaced it", canReplaceStore, async (t) => {
+test("OpenSSL's store is not trusted after the program has replaced it", support.onHost, async (t) => {
   const options = await support.maybeSecure(t, true);
   writeFileSync('replaced.pem', options.tls.ca);
   const prelude = 'tls.setDefaultCACertificates([tls.rootCertificates[0]]);';

@@ -145,8 +145,9 @@ def node_suites(release: Release, source: Path) -> list[Suite]:
 
     folders = [app / "node_modules/.bin", TODAY.command().parent, package / "node_modules/.bin", os.environ["PATH"]]
     variables = {"PATH": os.pathsep.join(map(str, folders))}
-    types: list[str | Path] = ["tsc", "--noEmit", "--strict", "--skipLibCheck", "--module", "node16", "--target", "es2022",
-                              "--lib", "es2022,esnext.disposable,dom", "--typeRoots", package / "node_modules/@types", "readme.mts"]
+    types: list[str | Path] = ["tsc", "--ignoreConfig", "--noEmit", "--strict", "--skipLibCheck", "--module", "nodenext",
+                              "--target", "es2026", "--lib", "es2026,esnext.disposable,dom",
+                              "--typeRoots", package / "node_modules/@types", "readme.mts"]
     tests = [Suite(f"Node's README in {file.name}", ["node", "--test-reporter=tap", "--test-name-pattern=README", file], TAP, app, variables)
              for file in sorted(app.glob("*.test.mjs")) if "README.md" in file.read_text(encoding="utf-8")]
     return [*tests, Suite("TypeScript of Node's README", types, COMPILER, app, variables)]

@@ -72,7 +72,7 @@ def packed_files(app):
 def types(app):
     """Compiles the programs that use the types."""
     modules = folder / "package" / "node_modules"
-    options = ["--strict", "--module", "node16", "--target", "es2022", "--lib", "es2022,esnext.disposable", "--typeRoots", modules / "@types"]
+    options = ["--strict", "--module", "nodenext", "--target", "es2026", "--lib", "es2026,esnext.disposable", "--typeRoots", modules / "@types"]
     programs = sorted(app.glob("*.mts"))
     command = [modules / ".bin" / "tsc", "--noEmit", "--exactOptionalPropertyTypes", "--skipDefaultLibCheck", *options, *programs]
     done = subprocess.run(command, check=False, cwd=app, capture_output=True, text=True)
@@ -86,7 +86,7 @@ def readme_types(app):
     program = app / "readme" / "snippets.mts"
     program.parent.mkdir()
     program.write_text("import type { Client } from 'norikv';\ndeclare const client: Client;\n" + "".join(snippets))
-    options = ["--strict", "--module", "node16", "--target", "es2022", "--lib", "es2022,esnext.disposable,dom", "--typeRoots", modules / "@types"]
+    options = ["--strict", "--module", "nodenext", "--target", "es2026", "--lib", "es2026,esnext.disposable,dom", "--typeRoots", modules / "@types"]
     command = [modules / ".bin" / "tsc", "--noEmit", "--skipLibCheck", *options, program]
     done = subprocess.run(command, check=False, cwd=app, capture_output=True, text=True)
     return "the TypeScript of the README compiles", bool(snippets) and done.returncode == 0, done.stdout
@@ -186,7 +186,7 @@ class Packaging(unittest.TestCase):
 
 def load_tests(loader, _tests, _pattern):
     if not addon:
-        return unittest.TestSuite([NodeTest("the package for Node", skipped="Node 18 or later with its headers is not installed")])
+        return unittest.TestSuite([NodeTest("the package for Node", skipped="Node 26 or later with its headers is not installed")])
     app = install()
     with ThreadPoolExecutor(2) as pool:  # one file takes about as long as all others, which mostly wait
         files = pool.map(outcomes, sorted(app.glob("*.test.mjs")))

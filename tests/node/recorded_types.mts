@@ -3,6 +3,63 @@ import type { EventEmitter } from 'node:events';
 import * as norikv from 'norikv';
 import * as testing from 'norikv/testing';
 
+type AbortError = norikv.AbortError;
+(error: NativeError, options?: { cause?: unknown; }): NorikvError => new norikv.AbortError(error, options);
+(self: AbortError): string => self.name;
+(self: AbortError): unknown => self.cause;
+(self: AbortError): ErrorCode => self.code;
+(self: AbortError): ErrorReason | null => self.reason;
+(self: AbortError): boolean => self.maybeApplied;
+(self: AbortError): NativeError['advice'] => self.advice;
+(self: AbortError): string | null => self.node;
+(self: AbortError): number | null => self.shard;
+(self: AbortError): Attempt[] => self.attempts;
+(self: AbortError): Bytes | undefined => self.key;
+
+type AnyEncoding<Options> = Options | JsonOptions<Options>;
+<Options,>(value: AnyEncoding<Options>): norikv.AnyEncoding<Options> => value;
+
+interface Attempt { node: string; code: ErrorCode; detail: string; duration: number; }
+(value: Attempt): norikv.Attempt => value;
+(key: keyof Attempt): keyof norikv.Attempt => key;
+
+interface Backoff { base?: number | undefined; cap?: number | undefined; }
+(value: Backoff): norikv.Backoff => value;
+(key: keyof Backoff): keyof norikv.Backoff => key;
+
+type BufferOptions<Options> = Options & { encoding?: undefined; };
+<Options,>(value: BufferOptions<Options>): norikv.BufferOptions<Options> => value;
+
+type BulkError = norikv.BulkError;
+(method: string, result: BulkResult, stopped: NorikvError | null): BulkError => new norikv.BulkError(method, result, stopped);
+(self: BulkError): BulkResult => self.result;
+(self: BulkError): string => self.name;
+(self: BulkError): unknown => self.cause;
+(self: BulkError): boolean => self.stopped;
+(self: BulkError): ErrorCode => self.code;
+(self: BulkError): ErrorReason | null => self.reason;
+(self: BulkError): boolean => self.maybeApplied;
+(self: BulkError): NativeError['advice'] => self.advice;
+(self: BulkError): string | null => self.node;
+(self: BulkError): number | null => self.shard;
+(self: BulkError): Attempt[] => self.attempts;
+(self: BulkError): Bytes | undefined => self.key;
+
+interface BulkProgress { succeeded: number; failed: number; }
+(value: BulkProgress): norikv.BulkProgress => value;
+(key: keyof BulkProgress): keyof norikv.BulkProgress => key;
+
+interface BulkResult { succeeded: number; failed: { index: number; key: Bytes; error: NorikvError; }[]; notTried: { index: number; key: Bytes; }[]; taken: number; }
+(value: BulkResult): norikv.BulkResult => value;
+(key: keyof BulkResult): keyof norikv.BulkResult => key;
+
+type Bytes = string | Uint8Array;
+(value: Bytes): norikv.Bytes => value;
+
+interface CallOptions { timeout?: number | undefined; signal?: AbortSignal | undefined; }
+(value: CallOptions): norikv.CallOptions => value;
+(key: keyof CallOptions): keyof norikv.CallOptions => key;
+
 interface CallTrace extends TracedCall { client: Client; }
 (value: CallTrace): norikv.CallTrace => value;
 (key: keyof CallTrace): keyof norikv.CallTrace => key;
@@ -76,36 +133,100 @@ interface ClientConstructor extends Omit<typeof EventEmitter, 'prototype'> { pro
 (value: ClientConstructor): norikv.ClientConstructor => value;
 (key: keyof ClientConstructor): keyof norikv.ClientConstructor => key;
 
+interface ClientEvents { topology: [ event: TopologyEvent ]; member: [ event: MemberEvent ]; connection: [ event: ConnectionEvent ]; warning: [ event: WarningEvent ]; close: [ ]; }
+(value: ClientEvents): norikv.ClientEvents => value;
+(key: keyof ClientEvents): keyof norikv.ClientEvents => key;
+
+interface ClientOptions { nodes: string | readonly string[]; totalShards?: number | undefined; pinShards?: boolean | undefined; timeout?: number | undefined; tls?: boolean | TlsOptions | undefined; token?: string | ((reason: TokenReason) => Token | Promise<Token>) | undefined; allowPlaintextToken?: boolean | undefined; maxEntrySize?: number | undefined; keyPrefix?: Bytes | undefined; retry?: RetryOptions | undefined; repeatable?: boolean | undefined; combineWrites?: boolean | undefined; failFast?: boolean | undefined; maxQueuedCalls?: number | undefined; maxQueuedBytes?: number | undefined; }
+(value: ClientOptions): norikv.ClientOptions => value;
+(key: keyof ClientOptions): keyof norikv.ClientOptions => key;
+
+interface CloseOptions { grace?: number | undefined; }
+(value: CloseOptions): norikv.CloseOptions => value;
+(key: keyof CloseOptions): keyof norikv.CloseOptions => key;
+
+interface Cluster { plainUrl: string; url: string; options: ClientOptions & { nodes: string[]; }; close(): Promise<void>; [Symbol.asyncDispose](): Promise<void>; }
+(value: Cluster): testing.Cluster => value;
+(key: keyof Cluster): keyof testing.Cluster => key;
+
+interface ClusterState { nodes: { address: string; id: string | null; health: NodeHealth; }[]; leaders: (string | null)[]; members: Member[]; totalShards: number; totalShardsInDoubt: boolean; }
+(value: ClusterState): norikv.ClusterState => value;
+(key: keyof ClusterState): keyof norikv.ClusterState => key;
+
+interface ConnectionEvent { node: string; state: 'connecting' | 'connected' | 'lost' | 'backing_off' | 'silent' | norikv.ConnectionEvent['state']; detail: string; }
+(value: ConnectionEvent): norikv.ConnectionEvent => value;
+(key: keyof ConnectionEvent): keyof norikv.ConnectionEvent => key;
+
+interface ConnectOptions { timeout?: number | undefined; signal?: AbortSignal | undefined; }
+(value: ConnectOptions): norikv.ConnectOptions => value;
+(key: keyof ConnectOptions): keyof norikv.ConnectOptions => key;
+
+type DefaultEncoding = Encoding | 'buffer';
+(value: DefaultEncoding): norikv.DefaultEncoding => value;
+
 type EncodedOptions<Options, Default extends DefaultEncoding> = Options & { encoding: Default; };
 <Options, Default extends DefaultEncoding,>(value: EncodedOptions<Options, Default>): norikv.EncodedOptions<Options, Default> => value;
 
-type AbortError = norikv.AbortError;
-(error: NativeError, options?: { cause?: unknown; }): NorikvError => new norikv.AbortError(error, options);
-(self: AbortError): string => self.name;
-(self: AbortError): unknown => self.cause;
-(self: AbortError): ErrorCode => self.code;
-(self: AbortError): ErrorReason | null => self.reason;
-(self: AbortError): boolean => self.maybeApplied;
-(self: AbortError): NativeError['advice'] => self.advice;
-(self: AbortError): string | null => self.node;
-(self: AbortError): number | null => self.shard;
-(self: AbortError): Attempt[] => self.attempts;
-(self: AbortError): Bytes | undefined => self.key;
+type Encoding = norikv.Encoding;
+(value: 'utf8' | 'json'): norikv.Encoding => value;
 
-type BulkError = norikv.BulkError;
-(method: string, result: BulkResult, stopped: NorikvError | null): BulkError => new norikv.BulkError(method, result, stopped);
-(self: BulkError): BulkResult => self.result;
-(self: BulkError): string => self.name;
-(self: BulkError): unknown => self.cause;
-(self: BulkError): boolean => self.stopped;
-(self: BulkError): ErrorCode => self.code;
-(self: BulkError): ErrorReason | null => self.reason;
-(self: BulkError): boolean => self.maybeApplied;
-(self: BulkError): NativeError['advice'] => self.advice;
-(self: BulkError): string | null => self.node;
-(self: BulkError): number | null => self.shard;
-(self: BulkError): Attempt[] => self.attempts;
-(self: BulkError): Bytes | undefined => self.key;
+interface Entry<Value = Buffer> { value: Value; version: Version; }
+<Value,>(value: Entry<Value>): norikv.Entry<Value> => value;
+<Value,>(key: keyof Entry<Value>): keyof norikv.Entry<Value> => key;
+
+type ErrorCode = norikv.ErrorCode;
+(value: 'INVALID_ARGUMENT' | 'CLOSED' | 'CANCELLED' | 'DEADLINE_EXCEEDED' | 'OVERLOADED' | 'UNAVAILABLE' | 'NOT_LEADER' | 'PRECONDITION_FAILED' | 'PROTOCOL' | 'NOT_SUPPORTED' | 'SERVER_ERROR' | 'THROTTLED' | 'PERMISSION_DENIED' | 'UNAUTHENTICATED' | 'NOT_FOUND' | 'ALREADY_EXISTS' | 'OUT_OF_RANGE' | 'ABORTED' | 'DATA_LOSS' | 'UNKNOWN'): norikv.ErrorCode => value;
+
+type ErrorReason = norikv.ErrorReason;
+(value: 'connection_refused' | 'no_connection' | 'proxy_answer' | 'no_leader' | 'leader_lost' | 'shard_opening' | 'wrong_shard_count' | 'writes_dropped' | 'write_unconfirmed' | 'busy_key' | 'busy_shard' | 'loop_blocked' | 'shard_count_unknown' | 'slow_loop' | 'concurrent_write' | 'read_denied' | 'rival_leaders'): norikv.ErrorReason => value;
+
+interface GetOptions extends ReadOptions { encoding?: 'utf8' | undefined; }
+(value: GetOptions): norikv.GetOptions => value;
+(key: keyof GetOptions): keyof norikv.GetOptions => key;
+
+interface IndexOptions extends WriteOptions { dimensions: number; distance?: 'euclidean' | 'cosine' | 'inner_product' | undefined; type?: 'hnsw' | 'brute_force' | undefined; }
+(value: IndexOptions): norikv.IndexOptions => value;
+(key: keyof IndexOptions): keyof norikv.IndexOptions => key;
+
+type InputOf<Default extends DefaultEncoding, Json = unknown> = [ Default ] extends [ 'json' ] ? Json : Bytes;
+<Default extends DefaultEncoding, Json,>(value: InputOf<Default, Json>): norikv.InputOf<Default, Json> => value;
+
+type JsonOf<Default extends DefaultEncoding> = 'json' extends Default ? unknown : never;
+<Default extends DefaultEncoding,>(value: JsonOf<Default>): norikv.JsonOf<Default> => value;
+
+type JsonOptions<Options> = Omit<Options, 'encoding'> & { encoding: 'json'; };
+<Options,>(value: JsonOptions<Options>): norikv.JsonOptions<Options> => value;
+
+type KeyEvent<Value = Buffer> = { key: Bytes; } & ({ change: 'current'; before: Entry<Value> | null; after: Entry<Value> | null; error?: undefined; } | { change: 'created'; before: null; after: Entry<Value>; error?: undefined; } | { change: 'updated'; before: Entry<Value>; after: Entry<Value>; error?: undefined; } | { change: 'removed'; before: Entry<Value>; after: null; error?: undefined; } | ({ change: 'invalid'; error: SyntaxError & { key: Bytes; }; } & LastState<Value>) | ({ change: 'interrupted'; error: NorikvError; } & LastState<Value>) | ({ change: 'resumed'; error?: undefined; } & LastState<Value>));
+<Value,>(value: KeyEvent<Value>): norikv.KeyEvent<Value> => value;
+
+type KeyList = Iterable<Bytes> & object;
+(value: KeyList): norikv.KeyList => value;
+
+interface LastState<Value> { before: Entry<Value> | null | undefined; after: Entry<Value> | null | undefined; }
+
+interface Latency { count: number; mean: number; p50: number; p99: number; max: number; }
+(value: Latency): norikv.Latency => value;
+(key: keyof Latency): keyof norikv.Latency => key;
+
+interface LeaderChange { shard: number; before: string | null; after: string | null; }
+(value: LeaderChange): norikv.LeaderChange => value;
+(key: keyof LeaderChange): keyof norikv.LeaderChange => key;
+
+type Listener<Name extends keyof ClientEvents> = (...event: ClientEvents[Name]) => void;
+
+interface Member { id: string; address: string; state: 'alive' | 'suspected' | 'failed' | 'left' | norikv.Member['state']; reportedBy: string[]; }
+(value: Member): norikv.Member => value;
+(key: keyof Member): keyof norikv.Member => key;
+
+interface MemberEvent extends Member { change: 'joined' | 'suspected' | 'failed' | 'recovered' | 'left' | norikv.MemberEvent['change']; replay: boolean; }
+(value: MemberEvent): norikv.MemberEvent => value;
+(key: keyof MemberEvent): keyof norikv.MemberEvent => key;
+
+interface NativeError { code: string; message: string; reason: ErrorReason | null; node: string | null; shard: number | null; maybeApplied: boolean; advice: 'do_not_retry' | 'retry_now' | 'retry_later'; attempts: { node: string; code: string; detail: string; duration: number; }[]; }
+
+type NodeHealth = norikv.NodeHealth;
+(value: 'unknown' | 'up' | 'suspect' | 'down'): norikv.NodeHealth => value;
 
 type NorikvError = norikv.NorikvError;
 (error: NativeError, options?: { cause?: unknown; }): NorikvError => new norikv.NorikvError(error, options);
@@ -131,6 +252,75 @@ type PreconditionError = norikv.PreconditionError;
 (self: PreconditionError): Attempt[] => self.attempts;
 (self: PreconditionError): Bytes | undefined => self.key;
 
+interface PutManyOptions extends RemoveManyOptions, TtlOptions, Pick<PutOptions, 'encoding'> { }
+(value: PutManyOptions): norikv.PutManyOptions => value;
+(key: keyof PutManyOptions): keyof norikv.PutManyOptions => key;
+
+interface PutOptions extends RemoveOptions, TtlOptions { ifAbsent?: boolean | undefined; ifVersion?: Version | undefined; encoding?: Encoding | undefined; }
+(value: PutOptions): norikv.PutOptions => value;
+(key: keyof PutOptions): keyof norikv.PutOptions => key;
+
+type RawOptions<Options> = Omit<Options, 'encoding'> & { encoding: 'buffer'; };
+<Options,>(value: RawOptions<Options>): norikv.RawOptions<Options> => value;
+
+interface ReadOptions extends CallOptions { consistency?: 'lease' | 'linearizable' | 'stale' | 'bounded' | undefined; }
+(value: ReadOptions): norikv.ReadOptions => value;
+(key: keyof ReadOptions): keyof norikv.ReadOptions => key;
+
+interface ReadyOptions { timeout?: number | undefined; allNodes?: boolean | undefined; }
+(value: ReadyOptions): norikv.ReadyOptions => value;
+(key: keyof ReadyOptions): keyof norikv.ReadyOptions => key;
+
+interface RemoveManyOptions { timeout?: number | undefined; signal?: AbortSignal | undefined; repeatable?: boolean | undefined; maxFailures?: number | undefined; progress?: ((progress: BulkProgress) => void) | undefined; }
+(value: RemoveManyOptions): norikv.RemoveManyOptions => value;
+(key: keyof RemoveManyOptions): keyof norikv.RemoveManyOptions => key;
+
+interface RemoveOptions extends WriteOptions { repeatable?: boolean | undefined; }
+(value: RemoveOptions): norikv.RemoveOptions => value;
+(key: keyof RemoveOptions): keyof norikv.RemoveOptions => key;
+
+interface RetryOptions { notLeader?: Backoff | undefined; unavailable?: Backoff | undefined; ambiguous?: Backoff | undefined; throttled?: Backoff | undefined; attemptTimeout?: number | undefined; hedgeAfter?: number | undefined; budget?: { burst?: number | undefined; perSecond?: number | undefined; } | undefined; breaker?: { failures?: number | undefined; open?: Backoff | undefined; } | undefined; }
+(value: RetryOptions): norikv.RetryOptions => value;
+(key: keyof RetryOptions): keyof norikv.RetryOptions => key;
+
+interface SearchOptions extends ReadOptions { includeVectors?: boolean | undefined; }
+(value: SearchOptions): norikv.SearchOptions => value;
+(key: keyof SearchOptions): keyof norikv.SearchOptions => key;
+
+(options?: ServeOptions): Promise<Cluster> => testing.serve(options);
+
+interface ServeOptions { nodes?: number | undefined; totalShards?: number | undefined; profile?: 'replicated' | 'realistic' | 'norikv' | undefined; command?: string | undefined; arguments?: string[] | undefined; timeout?: number | undefined; }
+(value: ServeOptions): testing.ServeOptions => value;
+(key: keyof ServeOptions): keyof testing.ServeOptions => key;
+
+type Server = testing.Server;
+(self: Server): string => self.plainUrl;
+(self: Server): string => self.url;
+(self: Server): ClientOptions & { nodes: string[]; } => self.options;
+(self: Server): string => self.httpAddress;
+(self: Server): string => self.folder;
+(self: Server): number | undefined => self.pid;
+(self: Server): Promise<void> => self.kill();
+(self: Server): Promise<void> => self.restart();
+(self: Server): Promise<void> => self.close();
+(self: Server): Promise<void> => self[Symbol.asyncDispose]();
+
+interface ServerOptions { command?: string | undefined; totalShards?: number | undefined; timeout?: number | undefined; nodes?: ServeOptions['nodes']; profile?: ServeOptions['profile']; }
+(value: ServerOptions): testing.ServerOptions => value;
+(key: keyof ServerOptions): keyof testing.ServerOptions => key;
+
+type Source<Item> = (Iterable<Item> | AsyncIterable<Item>) & object;
+<Item,>(value: Source<Item>): norikv.Source<Item> => value;
+
+(options?: ServerOptions): Promise<Server> => testing.startServer(options);
+
+interface Stats { succeeded: number; failed: number; attempts: number; retries: number; replacedWritesRepeated: number; replacedWritesGivenUp: number; overwritesDetected: number; overwritesRepaired: number; pending: number; queued: number; reads: Latency; writes: Latency; queueTime: Latency; nodes: { address: string; health: NodeHealth; inFlight: number; }[]; }
+(value: Stats): norikv.Stats => value;
+(key: keyof Stats): keyof norikv.Stats => key;
+
+type TextOptions<Options> = Options & { encoding: 'utf8'; };
+<Options,>(value: TextOptions<Options>): norikv.TextOptions<Options> => value;
+
 type TimeoutError = norikv.TimeoutError;
 (error: NativeError, options?: { cause?: unknown; }): NorikvError => new norikv.TimeoutError(error, options);
 (self: TimeoutError): string => self.name;
@@ -143,22 +333,35 @@ type TimeoutError = norikv.TimeoutError;
 (self: TimeoutError): Attempt[] => self.attempts;
 (self: TimeoutError): Bytes | undefined => self.key;
 
-interface Attempt { node: string; code: ErrorCode; detail: string; duration: number; }
-(value: Attempt): norikv.Attempt => value;
-(key: keyof Attempt): keyof norikv.Attempt => key;
+interface TlsOptions { ca?: string | Buffer | readonly (string | Buffer)[] | undefined; cert?: string | Buffer | undefined; key?: string | Buffer | undefined; serverName?: string | undefined; }
+(value: TlsOptions): norikv.TlsOptions => value;
+(key: keyof TlsOptions): keyof norikv.TlsOptions => key;
 
-interface BulkResult { succeeded: number; failed: { index: number; key: Bytes; error: NorikvError; }[]; notTried: { index: number; key: Bytes; }[]; taken: number; }
-(value: BulkResult): norikv.BulkResult => value;
-(key: keyof BulkResult): keyof norikv.BulkResult => key;
+type Token = string | { token: string; expiresIn?: number | undefined; };
+(value: Token): norikv.Token => value;
 
-type ErrorCode = norikv.ErrorCode;
-(value: 'INVALID_ARGUMENT' | 'CLOSED' | 'CANCELLED' | 'DEADLINE_EXCEEDED' | 'OVERLOADED' | 'UNAVAILABLE' | 'NOT_LEADER' | 'PRECONDITION_FAILED' | 'PROTOCOL' | 'NOT_SUPPORTED' | 'SERVER_ERROR' | 'THROTTLED' | 'PERMISSION_DENIED' | 'UNAUTHENTICATED' | 'NOT_FOUND' | 'ALREADY_EXISTS' | 'OUT_OF_RANGE' | 'ABORTED' | 'DATA_LOSS' | 'UNKNOWN'): norikv.ErrorCode => value;
+type TokenReason = norikv.TokenReason;
+(value: 'first' | 'expiring' | 'refused'): norikv.TokenReason => value;
 
-type ErrorReason = norikv.ErrorReason;
-(value: 'connection_refused' | 'no_connection' | 'proxy_answer' | 'no_leader' | 'leader_lost' | 'shard_opening' | 'wrong_shard_count' | 'writes_dropped' | 'write_unconfirmed' | 'busy_key' | 'busy_shard' | 'loop_blocked' | 'shard_count_unknown' | 'slow_loop' | 'concurrent_write' | 'read_denied' | 'rival_leaders'): norikv.ErrorReason => value;
+interface TopologyEvent { cause: string; nodesAdded: string[]; nodesRemoved: string[]; nodesChanged: string[]; leadersChanged: LeaderChange[]; }
+(value: TopologyEvent): norikv.TopologyEvent => value;
+(key: keyof TopologyEvent): keyof norikv.TopologyEvent => key;
 
-type KeyEvent<Value = Buffer> = { key: Bytes; } & ({ change: 'current'; before: Entry<Value> | null; after: Entry<Value> | null; error?: undefined; } | { change: 'created'; before: null; after: Entry<Value>; error?: undefined; } | { change: 'updated'; before: Entry<Value>; after: Entry<Value>; error?: undefined; } | { change: 'removed'; before: Entry<Value>; after: null; error?: undefined; } | ({ change: 'invalid'; error: SyntaxError & { key: Bytes; }; } & LastState<Value>) | ({ change: 'interrupted'; error: NorikvError; } & LastState<Value>) | ({ change: 'resumed'; error?: undefined; } & LastState<Value>));
-<Value,>(value: KeyEvent<Value>): norikv.KeyEvent<Value> => value;
+interface TracedCall { operation: string; key: Bytes | undefined; result?: unknown; error?: unknown; }
+
+interface TtlOptions { ttl?: number | undefined; unenforced?: boolean | undefined; }
+(value: TtlOptions): norikv.TtlOptions => value;
+(key: keyof TtlOptions): keyof norikv.TtlOptions => key;
+
+interface UpdateOptions extends CallOptions, TtlOptions { idempotencyKey?: boolean | undefined; encoding?: 'utf8' | undefined; }
+(value: UpdateOptions): norikv.UpdateOptions => value;
+(key: keyof UpdateOptions): keyof norikv.UpdateOptions => key;
+
+type UrlClientOptions = Omit<ClientOptions, 'nodes'>;
+(value: UrlClientOptions): norikv.UrlClientOptions => value;
+
+type ValueOf<Default extends DefaultEncoding, Json = unknown> = Default extends 'json' ? Json : Default extends 'utf8' ? string : Buffer;
+<Default extends DefaultEncoding, Json,>(value: ValueOf<Default, Json>): norikv.ValueOf<Default, Json> => value;
 
 type Vector = readonly number[] | Float32Array | Float64Array;
 (value: Vector): norikv.Vector => value;
@@ -175,225 +378,22 @@ type Vectors = norikv.Vectors;
 (self: Vectors, name: string, query: Vector, k: number, options?: SearchOptions): Promise<VectorMatch[]> => self.search(name, query, k, options);
 (self: Vectors, name: string, id: string, options?: ReadOptions): Promise<Float32Array | null> => self.get(name, id, options);
 
-type Bytes = string | Uint8Array;
-(value: Bytes): norikv.Bytes => value;
-
 type Version = norikv.Version;
-
-interface Entry<Value = Buffer> { value: Value; version: Version; }
-<Value,>(value: Entry<Value>): norikv.Entry<Value> => value;
-<Value,>(key: keyof Entry<Value>): keyof norikv.Entry<Value> => key;
-
-interface TlsOptions { ca?: string | Buffer | readonly (string | Buffer)[] | undefined; cert?: string | Buffer | undefined; key?: string | Buffer | undefined; serverName?: string | undefined; }
-(value: TlsOptions): norikv.TlsOptions => value;
-(key: keyof TlsOptions): keyof norikv.TlsOptions => key;
-
-type TokenReason = norikv.TokenReason;
-(value: 'first' | 'expiring' | 'refused'): norikv.TokenReason => value;
-
-type Token = string | { token: string; expiresIn?: number | undefined; };
-(value: Token): norikv.Token => value;
-
-interface Backoff { base?: number | undefined; cap?: number | undefined; }
-(value: Backoff): norikv.Backoff => value;
-(key: keyof Backoff): keyof norikv.Backoff => key;
-
-interface RetryOptions { notLeader?: Backoff | undefined; unavailable?: Backoff | undefined; ambiguous?: Backoff | undefined; throttled?: Backoff | undefined; attemptTimeout?: number | undefined; hedgeAfter?: number | undefined; budget?: { burst?: number | undefined; perSecond?: number | undefined; } | undefined; breaker?: { failures?: number | undefined; open?: Backoff | undefined; } | undefined; }
-(value: RetryOptions): norikv.RetryOptions => value;
-(key: keyof RetryOptions): keyof norikv.RetryOptions => key;
-
-interface ClientOptions { nodes: string | readonly string[]; totalShards?: number | undefined; pinShards?: boolean | undefined; timeout?: number | undefined; tls?: boolean | TlsOptions | undefined; token?: string | ((reason: TokenReason) => Token | Promise<Token>) | undefined; allowPlaintextToken?: boolean | undefined; maxEntrySize?: number | undefined; keyPrefix?: Bytes | undefined; retry?: RetryOptions | undefined; repeatable?: boolean | undefined; combineWrites?: boolean | undefined; failFast?: boolean | undefined; maxQueuedCalls?: number | undefined; maxQueuedBytes?: number | undefined; }
-(value: ClientOptions): norikv.ClientOptions => value;
-(key: keyof ClientOptions): keyof norikv.ClientOptions => key;
-
-type UrlClientOptions = Omit<ClientOptions, 'nodes'>;
-(value: UrlClientOptions): norikv.UrlClientOptions => value;
-
-interface ConnectOptions { timeout?: number | undefined; signal?: AbortSignal | undefined; }
-(value: ConnectOptions): norikv.ConnectOptions => value;
-(key: keyof ConnectOptions): keyof norikv.ConnectOptions => key;
-
-interface ReadyOptions { timeout?: number | undefined; allNodes?: boolean | undefined; }
-(value: ReadyOptions): norikv.ReadyOptions => value;
-(key: keyof ReadyOptions): keyof norikv.ReadyOptions => key;
-
-interface WatchOptions { signal?: AbortSignal | undefined; }
-(value: WatchOptions): norikv.WatchOptions => value;
-(key: keyof WatchOptions): keyof norikv.WatchOptions => key;
-
-interface WatchKeyOptions extends WatchOptions { interval?: number | undefined; encoding?: 'utf8' | undefined; }
-(value: WatchKeyOptions): norikv.WatchKeyOptions => value;
-(key: keyof WatchKeyOptions): keyof norikv.WatchKeyOptions => key;
-
-interface CloseOptions { grace?: number | undefined; }
-(value: CloseOptions): norikv.CloseOptions => value;
-(key: keyof CloseOptions): keyof norikv.CloseOptions => key;
-
-interface CallOptions { timeout?: number | undefined; signal?: AbortSignal | undefined; }
-(value: CallOptions): norikv.CallOptions => value;
-(key: keyof CallOptions): keyof norikv.CallOptions => key;
-
-interface ReadOptions extends CallOptions { consistency?: 'lease' | 'linearizable' | 'stale' | 'bounded' | undefined; }
-(value: ReadOptions): norikv.ReadOptions => value;
-(key: keyof ReadOptions): keyof norikv.ReadOptions => key;
-
-type Encoding = norikv.Encoding;
-(value: 'utf8' | 'json'): norikv.Encoding => value;
-
-interface GetOptions extends ReadOptions { encoding?: 'utf8' | undefined; }
-(value: GetOptions): norikv.GetOptions => value;
-(key: keyof GetOptions): keyof norikv.GetOptions => key;
-
-type DefaultEncoding = Encoding | 'buffer';
-(value: DefaultEncoding): norikv.DefaultEncoding => value;
-
-type ValueOf<Default extends DefaultEncoding, Json = unknown> = Default extends 'json' ? Json : Default extends 'utf8' ? string : Buffer;
-<Default extends DefaultEncoding, Json,>(value: ValueOf<Default, Json>): norikv.ValueOf<Default, Json> => value;
-
-type InputOf<Default extends DefaultEncoding, Json = unknown> = [ Default ] extends [ 'json' ] ? Json : Bytes;
-<Default extends DefaultEncoding, Json,>(value: InputOf<Default, Json>): norikv.InputOf<Default, Json> => value;
-
-type JsonOf<Default extends DefaultEncoding> = 'json' extends Default ? unknown : never;
-<Default extends DefaultEncoding,>(value: JsonOf<Default>): norikv.JsonOf<Default> => value;
-
-type BufferOptions<Options> = Options & { encoding?: undefined; };
-<Options,>(value: BufferOptions<Options>): norikv.BufferOptions<Options> => value;
-
-type TextOptions<Options> = Options & { encoding: 'utf8'; };
-<Options,>(value: TextOptions<Options>): norikv.TextOptions<Options> => value;
-
-type JsonOptions<Options> = Omit<Options, 'encoding'> & { encoding: 'json'; };
-<Options,>(value: JsonOptions<Options>): norikv.JsonOptions<Options> => value;
-
-type RawOptions<Options> = Omit<Options, 'encoding'> & { encoding: 'buffer'; };
-<Options,>(value: RawOptions<Options>): norikv.RawOptions<Options> => value;
-
-type AnyEncoding<Options> = Options | JsonOptions<Options>;
-<Options,>(value: AnyEncoding<Options>): norikv.AnyEncoding<Options> => value;
-
-interface WriteOptions extends CallOptions { idempotencyKey?: string | boolean | undefined; }
-(value: WriteOptions): norikv.WriteOptions => value;
-(key: keyof WriteOptions): keyof norikv.WriteOptions => key;
-
-interface RemoveOptions extends WriteOptions { repeatable?: boolean | undefined; }
-(value: RemoveOptions): norikv.RemoveOptions => value;
-(key: keyof RemoveOptions): keyof norikv.RemoveOptions => key;
-
-interface TtlOptions { ttl?: number | undefined; unenforced?: boolean | undefined; }
-(value: TtlOptions): norikv.TtlOptions => value;
-(key: keyof TtlOptions): keyof norikv.TtlOptions => key;
-
-interface PutOptions extends RemoveOptions, TtlOptions { ifAbsent?: boolean | undefined; ifVersion?: Version | undefined; encoding?: Encoding | undefined; }
-(value: PutOptions): norikv.PutOptions => value;
-(key: keyof PutOptions): keyof norikv.PutOptions => key;
-
-interface UpdateOptions extends CallOptions, TtlOptions { idempotencyKey?: boolean | undefined; encoding?: 'utf8' | undefined; }
-(value: UpdateOptions): norikv.UpdateOptions => value;
-(key: keyof UpdateOptions): keyof norikv.UpdateOptions => key;
-
-type KeyList = Iterable<Bytes> & object;
-(value: KeyList): norikv.KeyList => value;
-
-type Source<Item> = (Iterable<Item> | AsyncIterable<Item>) & object;
-<Item,>(value: Source<Item>): norikv.Source<Item> => value;
-
-interface BulkProgress { succeeded: number; failed: number; }
-(value: BulkProgress): norikv.BulkProgress => value;
-(key: keyof BulkProgress): keyof norikv.BulkProgress => key;
-
-interface RemoveManyOptions { timeout?: number | undefined; signal?: AbortSignal | undefined; repeatable?: boolean | undefined; maxFailures?: number | undefined; progress?: ((progress: BulkProgress) => void) | undefined; }
-(value: RemoveManyOptions): norikv.RemoveManyOptions => value;
-(key: keyof RemoveManyOptions): keyof norikv.RemoveManyOptions => key;
-
-interface PutManyOptions extends RemoveManyOptions, TtlOptions, Pick<PutOptions, 'encoding'> { }
-(value: PutManyOptions): norikv.PutManyOptions => value;
-(key: keyof PutManyOptions): keyof norikv.PutManyOptions => key;
-
-interface IndexOptions extends WriteOptions { dimensions: number; distance?: 'euclidean' | 'cosine' | 'inner_product' | undefined; type?: 'hnsw' | 'brute_force' | undefined; }
-(value: IndexOptions): norikv.IndexOptions => value;
-(key: keyof IndexOptions): keyof norikv.IndexOptions => key;
-
-interface SearchOptions extends ReadOptions { includeVectors?: boolean | undefined; }
-(value: SearchOptions): norikv.SearchOptions => value;
-(key: keyof SearchOptions): keyof norikv.SearchOptions => key;
-
-type NodeHealth = norikv.NodeHealth;
-(value: 'unknown' | 'up' | 'suspect' | 'down'): norikv.NodeHealth => value;
-
-interface Member { id: string; address: string; state: 'alive' | 'suspected' | 'failed' | 'left' | norikv.Member['state']; reportedBy: string[]; }
-(value: Member): norikv.Member => value;
-(key: keyof Member): keyof norikv.Member => key;
-
-interface MemberEvent extends Member { change: 'joined' | 'suspected' | 'failed' | 'recovered' | 'left' | norikv.MemberEvent['change']; replay: boolean; }
-(value: MemberEvent): norikv.MemberEvent => value;
-(key: keyof MemberEvent): keyof norikv.MemberEvent => key;
-
-interface ClusterState { nodes: { address: string; id: string | null; health: NodeHealth; }[]; leaders: (string | null)[]; members: Member[]; totalShards: number; totalShardsInDoubt: boolean; }
-(value: ClusterState): norikv.ClusterState => value;
-(key: keyof ClusterState): keyof norikv.ClusterState => key;
-
-interface LeaderChange { shard: number; before: string | null; after: string | null; }
-(value: LeaderChange): norikv.LeaderChange => value;
-(key: keyof LeaderChange): keyof norikv.LeaderChange => key;
-
-interface TopologyEvent { cause: string; nodesAdded: string[]; nodesRemoved: string[]; nodesChanged: string[]; leadersChanged: LeaderChange[]; }
-(value: TopologyEvent): norikv.TopologyEvent => value;
-(key: keyof TopologyEvent): keyof norikv.TopologyEvent => key;
-
-interface ConnectionEvent { node: string; state: 'connecting' | 'connected' | 'lost' | 'backing_off' | 'silent' | norikv.ConnectionEvent['state']; detail: string; }
-(value: ConnectionEvent): norikv.ConnectionEvent => value;
-(key: keyof ConnectionEvent): keyof norikv.ConnectionEvent => key;
 
 interface WarningEvent { kind: 'write_collision' | 'shard_count_mismatch' | 'writes_dropped' | 'rival_leaders' | 'no_topology_stream' | 'shard_count_unchecked' | 'opening_without_lock' | norikv.WarningEvent['kind']; message: string; node: string | null; shard: number; }
 (value: WarningEvent): norikv.WarningEvent => value;
 (key: keyof WarningEvent): keyof norikv.WarningEvent => key;
 
-interface ClientEvents { topology: [ event: TopologyEvent ]; member: [ event: MemberEvent ]; connection: [ event: ConnectionEvent ]; warning: [ event: WarningEvent ]; close: [ ]; }
-(value: ClientEvents): norikv.ClientEvents => value;
-(key: keyof ClientEvents): keyof norikv.ClientEvents => key;
+interface WatchKeyOptions extends WatchOptions { interval?: number | undefined; encoding?: 'utf8' | undefined; }
+(value: WatchKeyOptions): norikv.WatchKeyOptions => value;
+(key: keyof WatchKeyOptions): keyof norikv.WatchKeyOptions => key;
 
-interface Latency { count: number; mean: number; p50: number; p99: number; max: number; }
-(value: Latency): norikv.Latency => value;
-(key: keyof Latency): keyof norikv.Latency => key;
-
-interface Stats { succeeded: number; failed: number; attempts: number; retries: number; replacedWritesRepeated: number; replacedWritesGivenUp: number; overwritesDetected: number; overwritesRepaired: number; pending: number; queued: number; reads: Latency; writes: Latency; queueTime: Latency; nodes: { address: string; health: NodeHealth; inFlight: number; }[]; }
-(value: Stats): norikv.Stats => value;
-(key: keyof Stats): keyof norikv.Stats => key;
-
-(options?: ServeOptions): Promise<Cluster> => testing.serve(options);
-
-type Server = testing.Server;
-(self: Server): string => self.plainUrl;
-(self: Server): string => self.url;
-(self: Server): ClientOptions & { nodes: string[]; } => self.options;
-(self: Server): string => self.httpAddress;
-(self: Server): string => self.folder;
-(self: Server): number | undefined => self.pid;
-(self: Server): Promise<void> => self.kill();
-(self: Server): Promise<void> => self.restart();
-(self: Server): Promise<void> => self.close();
-(self: Server): Promise<void> => self[Symbol.asyncDispose]();
-
-(options?: ServerOptions): Promise<Server> => testing.startServer(options);
-
-interface Cluster { plainUrl: string; url: string; options: ClientOptions & { nodes: string[]; }; close(): Promise<void>; [Symbol.asyncDispose](): Promise<void>; }
-(value: Cluster): testing.Cluster => value;
-(key: keyof Cluster): keyof testing.Cluster => key;
-
-interface ServeOptions { nodes?: number | undefined; totalShards?: number | undefined; profile?: 'replicated' | 'realistic' | 'norikv' | undefined; command?: string | undefined; arguments?: string[] | undefined; timeout?: number | undefined; }
-(value: ServeOptions): testing.ServeOptions => value;
-(key: keyof ServeOptions): keyof testing.ServeOptions => key;
-
-interface ServerOptions { command?: string | undefined; totalShards?: number | undefined; timeout?: number | undefined; nodes?: ServeOptions['nodes']; profile?: ServeOptions['profile']; }
-(value: ServerOptions): testing.ServerOptions => value;
-(key: keyof ServerOptions): keyof testing.ServerOptions => key;
-
-interface TracedCall { operation: string; key: Bytes | undefined; result?: unknown; error?: unknown; }
-
-interface NativeError { code: string; message: string; reason: ErrorReason | null; node: string | null; shard: number | null; maybeApplied: boolean; advice: 'do_not_retry' | 'retry_now' | 'retry_later'; attempts: { node: string; code: string; detail: string; duration: number; }[]; }
-
-interface LastState<Value> { before: Entry<Value> | null | undefined; after: Entry<Value> | null | undefined; }
-
-type Listener<Name extends keyof ClientEvents> = (...event: ClientEvents[Name]) => void;
+interface WatchOptions { signal?: AbortSignal | undefined; }
+(value: WatchOptions): norikv.WatchOptions => value;
+(key: keyof WatchOptions): keyof norikv.WatchOptions => key;
 
 type WithEncoding<Options> = Omit<Options, 'encoding'> & { encoding?: DefaultEncoding | undefined; };
+
+interface WriteOptions extends CallOptions { idempotencyKey?: string | boolean | undefined; }
+(value: WriteOptions): norikv.WriteOptions => value;
+(key: keyof WriteOptions): keyof norikv.WriteOptions => key;

@@ -50,7 +50,7 @@ class Node(Case):
     @classmethod
     def setUpClass(cls):
         if not os.environ.get("NORIKV_TEST_ADDON") or not os.environ.get("NORIKV_SERVER"):
-            raise unittest.SkipTest("needs NORIKV_SERVER, and Node 18 or later with its headers")
+            raise unittest.SkipTest("needs NORIKV_SERVER, and Node 26 or later with its headers")
         subprocess.check_output([sys.executable, ROOT / "node" / "package.py", cls.package, os.environ["NORIKV_TEST_ADDON"]])
 
     def client(self, server):
