@@ -38,7 +38,7 @@ class Environment {
   bool ends_ = false;
 };
 
-/// Keeps `env` alive during the thread's clean-up until the finalizers that are already queued have run. Node 20 frees
+/// Keeps `env` alive during the thread's clean-up until the finalizers that are already queued have run. Node frees
 /// it and then uses it if such a finalizer holds the last reference, as after a garbage collection during the exit.
 void outlive_finalizers(napi_env env);
 

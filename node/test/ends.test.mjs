@@ -53,7 +53,7 @@ for (const secure of [false, true]) {
   });
 }
 
-// Without `outlive_finalizers` Node 20 reads freed memory here, which glibc's MALLOC_PERTURB_ turns into SIGSEGV.
+// Without `outlive_finalizers` Node reads freed memory here, which glibc's MALLOC_PERTURB_ turns into SIGSEGV.
 test('a program ends well if closed clients are collected during its exit', async (t) => {
   process.env.MALLOC_PERTURB_ ??= '191';
   const options = { nodes: await support.silentNode(t) };
