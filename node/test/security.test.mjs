@@ -145,17 +145,30 @@ test('the --no-use-*-ca flags do not select a store', support.onHost, async (t) 
   }
 });
 
-test("an empty SSL_CERT_FILE or SSL_CERT_DIR does not select the system's certificates", support.onHost, async (t) => {
+test("an empty SSL_CERT_FILE or SSL_CERT_DIR does not add the system's certificates", support.onHost, async (t) => {
   const options = await support.maybeSecure(t, true);
   // This makes the client find the node's CA in every file under /etc.
   const prelude = `
     const fs = (await import('node:fs')).default;
     const { readFileSync } = fs;
     fs.readFileSync = (file, ...rest) => (String(file).startsWith('/etc/') ? ${JSON.stringify(options.tls.ca)} : readFileSync(file, ...rest));`;
-  const trustWith = (environment) => trustOf(options, ['--use-openssl-ca'], environment, prelude);
+  // Without an unrelated certificate there would be none at all, and the library would choose them.
+  writeFileSync('unrelated.pem', tls.rootCertificates[0]);
+  const trustWith = (environment) => trustOf(options, ['--use-openssl-ca'], { ...environment, NODE_EXTRA_CA_CERTS: 'unrelated.pem' }, prelude);
   assert.equal((await trustWith({ SSL_CERT_FILE: undefined, SSL_CERT_DIR: 'missing' })).norikv, true);
   assert.deepEqual(await trustWith({ SSL_CERT_FILE: '', SSL_CERT_DIR: 'missing' }), refused);
   assert.deepEqual(await trustWith({ SSL_CERT_FILE: 'missing.pem', SSL_CERT_DIR: '' }), refused);
+});
+
+test("a client is refused if Node lists no certificates and OpenSSL's variables select none", support.onHost, async (t) => {
+  const { output } = await support.run(`
+    import { Client } from 'norikv';
+    try {
+      new Client(JSON.parse(process.argv[2]));
+    } catch ({ code, message }) {
+      console.log(code, message);
+    }`, { nodes: await support.silentNode(t), tls: true }, ['--use-openssl-ca'], 60_000, { SSL_CERT_FILE: 'missing.pem', SSL_CERT_DIR: 'missing' });
+  assert.match(output, /^INVALID_ARGUMENT no CA certificate is configured/);
 });
 
 test("gRPC's file does not replace OpenSSL's store, even if Node lists no certificates", support.onHost, async (t) => {
