@@ -20,7 +20,7 @@ for tool in meson ninja pkg-config python3 node npm; do
   command -v $tool >/dev/null || { echo "norikv: $tool is missing" >&2; exit 1; }
 done
 headers=$(node -p 'path.resolve(fs.realpathSync(process.execPath), "../../include/node")')
-[ -f "$headers/node_api.h" ] || { echo "norikv: Node's headers are missing in $headers (Debian: libnode-dev)" >&2; exit 1; }
+[ -f "$headers/node_api.h" ] || { echo "norikv: Node's headers are missing in $headers; install Node 26 or later with its headers" >&2; exit 1; }
 
 # The add-on must call the libuv of the Node that loads it, so it gets headers and no library. They are copied, because
 # Node's folder also has headers of OpenSSL and zlib.
