@@ -46,7 +46,7 @@ std::optional<std::string> Turn::take_key(TimePoint now) {
   if (!has_keys(now)) return std::nullopt;
   const std::uint32_t to_check = shard_to_check();
   const bool checks = to_check > progress_.checked;
-  const bool goes_alone = progress_.next_shard == 1 || progress_.resumes_at != TimePoint{};
+  const bool goes_alone = progress_.next_shard == 1 || had_slow_opening();
   const std::size_t in_flight = openings_.count(node_);
   if (!checks && (goes_alone ? has_waiters_ || in_flight > 0 : in_flight >= most_at_once)) return std::nullopt;
   while (!checks && shards_.lists(node_, progress_.next_shard)) {
@@ -74,7 +74,10 @@ void Turn::on_answer(std::uint64_t key, OwnAnswer::Status status) {
 
 void Turn::on_opening_end(TimePoint sent, TimePoint now) {
   last_opening_end_ = now;
-  if (is_held_ && now - sent >= longest_opening()) progress_.resumes_at = now + pause_after_replay;
+  if (!is_held_ || !has_begun()) return;
+  // One at a time, the remaining shards can take longer than others wait for the lock.
+  const bool has_had_its_time = had_slow_opening() && now >= *progress_.held_since + longest_time;
+  if (now - sent >= longest_opening() || has_had_its_time) progress_.resumes_at = now + pause_after_replay;
 }
 
 std::uint32_t Turn::shard_to_check() const {

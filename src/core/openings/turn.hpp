@@ -64,11 +64,12 @@ class Turn {
     std::uint32_t next_shard = 1;           // of step 3
     std::uint32_t highest_refused = 0;      // A shard that refuses its key exists, although no view lists it yet.
     bool has_failed = false;                // A read has not reached its shard.
-    TimePoint resumes_at{};                 // after the latest slow opening
+    TimePoint resumes_at{};                 // the end of the latest pause, which a slow opening begins
   };
 
   [[nodiscard]] std::uint32_t highest() const;
   [[nodiscard]] bool is_large() const { return highest() >= most_shards_to_open; }
+  [[nodiscard]] bool had_slow_opening() const { return progress_.resumes_at != TimePoint{}; }
   [[nodiscard]] std::uint32_t shard_to_check() const;
   [[nodiscard]] std::uint32_t shards_to_open() const;
   [[nodiscard]] bool can_go_on(TimePoint now) const;

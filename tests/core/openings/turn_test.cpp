@@ -109,6 +109,20 @@ TEST_CASE("A turn opens a few shards at once, and one at a time after a slow ope
   CHECK(in_flight == (was_slow ? 1 : 4));
 }
 
+TEST_CASE("A holder that opens shards one at a time lets others have the lock after its turn, and goes on later") {
+  World world{32, 32};
+  world.turn.on_opening_end(world.now - 1s, world.now);
+  const TimePoint end = world.now + Turn::longest_time;
+  world.now += 1s;
+  for (; world.now < end; world.now += 400ms) {
+    REQUIRE(world.turn.take_key(world.now));
+    world.turn.on_opening_end(world.now, world.now + 400ms);
+  }
+  CHECK_FALSE(world.turn.wants_lock(world.now));
+  world.turn.update({}, world.now);
+  CHECK(world.turn.wants_lock(world.now + 1s));
+}
+
 TEST_CASE("On a large server the holder keeps the lock for its next operation, but not while it is idle") {
   World world{64, 64};
   world.read_keys();
