@@ -314,7 +314,7 @@ bool ShardKnowledge::finds_open(std::size_t index, std::uint32_t shard, std::uin
 std::optional<ShardOfKey> ShardKnowledge::locate(std::size_t index, std::uint64_t key) const {
   const Node& node = node_at(index);
   if (has_proven_total(index)) return ShardOfKey{jump_hash(key, total_), total_};
-  if (trusts_total(node)) return ShardOfKey{jump_hash(key, total_), total_, node.record() == total_};
+  if (trusts_total(node) && !is_disproved()) return ShardOfKey{jump_hash(key, total_), total_, node.record() == total_};
   const std::uint32_t most =
       std::min(proven_numbers(node).most, node.evidence.most().value_or(ShardSearch::max_shards));
   const std::uint32_t shard = jump_hash(key, most);

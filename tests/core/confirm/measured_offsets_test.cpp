@@ -178,6 +178,13 @@ TEST_CASE("Without a proven number of shards, a measurement waits until views pr
   CHECK(shard_of(world.written.at(0), 37) == 3);
 }
 
+TEST_CASE("A client that can't read the lock measures nothing under a pinned number that views have ruled out") {
+  World world{GivenShards{.number = 2, .is_pinned = true}};
+  world.show({0, 1, 2});
+  CHECK(world.author_of(world.question(14)) == Author::pending);
+  CHECK(world.written.empty());
+}
+
 TEST_CASE("A measurement that rests on the user's number names no other author") {
   World world{GivenShards{.number = 4, .is_pinned = true}};
   CHECK(world.author_of(world.question(14)) == Author::self);
