@@ -133,7 +133,7 @@ void NativeClient::on_collected(napi_env, void* data, void*) {
   auto* self = static_cast<NativeClient*>(data);
   self->collected_ = true;
   if (!self->environment_.held()) return delete self;
-  self->close(Task{});
+  self->close(Duration::zero(), Task{});
 }
 
 void NativeClient::around_callbacks(const std::function<void()>& run) {
@@ -145,9 +145,8 @@ void NativeClient::around_callbacks(const std::function<void()>& run) {
   if (collected_) delete this;
 }
 
-void NativeClient::close(Task callback) {
-  // src/client.ts has already waited for the grace period, and an exiting thread must not wait at all.
-  client_->close({.grace = Duration::zero()}, [this, callback = std::move(callback)]() mutable {
+void NativeClient::close(std::optional<Duration> grace, Task callback) {
+  client_->close({.grace = grace}, [this, callback = std::move(callback)]() mutable {
     closed_ = true;
     if (callback) callback();
   });
@@ -312,11 +311,11 @@ napi_value NativeClient::hold(const Arguments& arguments) {
   return nullptr;
 }
 
-napi_value NativeClient::close(const Arguments&) {
+napi_value NativeClient::close(const Arguments& arguments) {
   napi_value promise = nullptr;
   const Promise pending{env_, promise};
   if (promise == nullptr) return nullptr;
-  close([this, pending] {
+  close(milliseconds(env_, arguments[0]), [this, pending] {
     if (!environment_.ends()) pending.resolve(null(env_));
   });
   return promise;

@@ -33,7 +33,7 @@ class NativeClient {
   NativeClient& operator=(const NativeClient&) = delete;
 
  private:
-  explicit NativeClient(napi_env env) : env_(env), environment_(env, [this] { close(Task{}); }) {}
+  explicit NativeClient(napi_env env) : env_(env), environment_(env, [this] { close(Duration::zero(), Task{}); }) {}
   ~NativeClient() = default;
 
   [[nodiscard]] static napi_value construct(napi_env env, napi_callback_info info);
@@ -72,7 +72,7 @@ class NativeClient {
   [[nodiscard]] Subscription forward(const Observable<Event>& events, const Arguments& arguments);
 
   void around_callbacks(const std::function<void()>& run);
-  void close(Task callback);
+  void close(std::optional<Duration> grace, Task callback);
 
   napi_env env_;
   Environment environment_;  ///< Released once the client has closed.

@@ -132,13 +132,14 @@ export class Calls implements Host {
     this.#closing = true;
     await Promise.allSettled(this.#inParts);
     await Promise.all(this.#gates().map((gate) => gate.idle()));
-    await this.native.close();
+    // The client may still hold the lock for opening shards. `abandon` ends this wait after the user's grace period.
+    await this.native.close(Infinity);
   }
 
   /** Fails the calls that `close` waits for. */
   abandon(): void {
     for (const gate of this.#gates()) gate.withdrawAll(closed);
-    void this.native.close();
+    void this.native.close(0);
   }
 
   #gates(): Gate[] {

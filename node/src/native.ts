@@ -83,7 +83,8 @@ export interface NativeClient {
   unsubscribe(id: string): void;
   /** Whether to keep the event loop alive without pending calls. */
   hold(hold: boolean): void;
-  close(): Promise<unknown>;
+  /** `grace` is in milliseconds. Of several calls, the grace period that expires first applies. */
+  close(grace: number): Promise<unknown>;
 }
 
 /** The exports of addon/module.cpp. */
