@@ -49,7 +49,7 @@ optional='
 libasio-dev|header:asio.hpp
 libllhttp-dev|module:libllhttp
 libhttp-parser-dev|header:http_parser.h
-libnode-dev|node:node_api.h
+nodejs|node:node_api.h
 opentelemetry-cpp-dev|module:opentelemetry_trace
 protobuf-compiler|file:/usr/bin/protoc
 protobuf-compiler-grpc|file:/usr/bin/grpc_cpp_plugin
