@@ -61,7 +61,7 @@ class Configured(Project):
         commands = [unit["command"] for unit in json.loads((self.meson / "compile_commands.json").read_text())]
         self.assertGreater(len(commands), 10)
         for command in commands:
-            self.assertRegex(command, r"users-compiler.* -std=c\+\+20 .*-DUSERS_FLAG -Os -DNDEBUG")
+            self.assertRegex(command, r"users-compiler.* --std=c\+\+23 .*-DUSERS_FLAG -Os -DNDEBUG")
             self.assertNotRegex(command, r"-Werror|-fno-exceptions|c\+\+17|-O[0-3]")
 
     def test_only_linked(self):
