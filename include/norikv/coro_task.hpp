@@ -57,6 +57,11 @@ class Promise {
     return End{*this};
   }
   void unhandled_exception() noexcept { exception_ = std::current_exception(); }
+  /// Without this function, g++ 16 in C++23 destroys an object that was never made after `for (x : co_await y())`.
+  template <class Awaited>
+  [[nodiscard]] Awaited&& await_transform(Awaited&& awaited) const noexcept {
+    return std::forward<Awaited>(awaited);
+  }
 
   void start(std::coroutine_handle<> task) {
     if (std::exchange(started_, true)) std::terminate();  // would resume it while it is still waiting
