@@ -63,6 +63,9 @@ TEST_CASE("Seed 3156: a snapshot is not not_found while a node that may have the
   check_seed(3156);
 }
 
+// A proxy answered one write of the lock with the page 403, and the client waited for another one for ever.
+TEST_CASE("Seed 669: a client takes the lock after a passing denial") { check_seed(669); }
+
 // The client kept the interim leader, and a write there failed after all faults had ended.
 TEST_CASE("Seed 52103: a leader that moves away and back between two views is found again") { check_seed(52103); }
 

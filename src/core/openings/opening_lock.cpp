@@ -16,6 +16,7 @@ constexpr Duration unlocked_time = std::chrono::milliseconds{500};
 constexpr Duration longest_counted_gap = std::chrono::milliseconds{400};
 // A proxy that leaves writes unanswered must cost little time. A write that is only slow is found by its read-back.
 constexpr Duration first_write_timeout = std::chrono::milliseconds{600};
+constexpr Duration pause_after_denial = std::chrono::seconds{1};
 
 }  // namespace
 
@@ -61,12 +62,15 @@ std::optional<OwnRequest> OpeningLock::as_contender(const Situation& situation, 
     if (now < wait_ends && !situation.is_stream_refused) return wait_until(wait_ends);
     if (now >= *viewless_since_ + longest_time_without_view && access_ == Access::takes) access_ = Access::no_views;
   }
-  if (access_ != Access::takes) {
+  // A denial can be a proxy's passing error page, and the user can permit the writes later.
+  const bool tries_again = situation.is_left_to_others && now >= next_write_;
+  if (access_ != Access::takes && !tries_again) {
     permit_ends_ = now + unlocked_time;
     return std::nullopt;
   }
   if (now < next_write_) return wait_until(next_write_);
   state_ = State::claiming;
+  permit_ends_ = {};
   is_takeover_ = !is_free();
   return write(LockValue::State::claimed, situation, now);
 }
@@ -116,7 +120,10 @@ void OpeningLock::on_answer(const OwnAnswer& answer, TimePoint last_success, Tim
   const bool is_ok = answer.status == OwnAnswer::Status::ok;
   if (std::exchange(in_flight_, InFlight::nothing) == InFlight::read)
     return is_ok ? on_read(answer.entry, now) : on_failed_read(answer.status, last_success, now);
-  if (answer.status == OwnAnswer::Status::denied) return give_up(Access::denied);
+  if (answer.status == OwnAnswer::Status::denied) {
+    next_write_ = now + pause_after_denial;
+    return give_up(Access::denied);
+  }
   written_->answered = now;
   written_->is_acknowledged = is_ok;
 }
@@ -147,6 +154,7 @@ void OpeningLock::on_read(const std::optional<Entry>& found, TimePoint now) {
 
 void OpeningLock::on_stored(TimePoint sent, TimePoint now) {
   has_worked_ = Worked::writes;
+  access_ = Access::takes;
   // Nobody can have seen this value before it was sent.
   const TimePoint earliest_takeover = sent + lease + takeover_pause;
   if (seen_->value.state == LockValue::State::held && now >= earliest_takeover) return on_not_stored({}, now);
@@ -171,6 +179,7 @@ void OpeningLock::on_not_stored(const Written& written, TimePoint now) {
     if (++used_creations_ < most_removals && took < now - written.answered + server::fastest_commit) return;
   }
   next_write_ = now + random_.jitter(server::contention_jitter);
+  if (access_ == Access::denied) return;  // As `failing`, it would open shards without the lock.
   const bool is_ignored = has_worked_ != Worked::writes && !written.is_acknowledged && 2 * took >= first_write_timeout;
   failed_writes_ += is_ignored ? max_failed_writes / 2 : 1;
   if (failed_writes_ >= max_failed_writes) give_up(Access::failing);

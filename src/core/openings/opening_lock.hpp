@@ -58,6 +58,7 @@ class OpeningLock {
     bool has_openings = false;  ///< In flight. The holder keeps the lock for them even if it is not wanted.
     bool is_stream_refused = false;
     std::optional<std::uint32_t> shards{};  ///< To write into the lock.
+    bool is_left_to_others = false;         ///< An operation waits because the client is `denied`, so it tries again.
   };
 
   /// `owner` must differ from that of every other client.

@@ -128,8 +128,14 @@ bool Session::run_lock(std::size_t index, OpeningLocks::Node& node, std::optiona
   const Access before = lock.access();
   const bool awaited_view = lock.awaits_view();
   const bool is_wanted = is_active && (before == Access::takes ? turn.wants_lock(now) : !node.waiters.empty());
-  const std::optional<OwnRequest> request = lock.next_request(
-      {is_wanted, openings_.oldest(index).has_value(), shard_knowledge().lacks_stream(index), turn.number()}, now);
+  const Operation* const waiter = node.waiters.empty() ? nullptr : operations_.find(*node.waiters.begin());
+  const OpeningLock::Situation situation{
+      .is_wanted = is_wanted,
+      .has_openings = openings_.oldest(index).has_value(),
+      .is_stream_refused = shard_knowledge().lacks_stream(index),
+      .shards = turn.number(),
+      .is_left_to_others = waiter != nullptr && locks_.leaves_to_others(index, waiter->request().key)};
+  const std::optional<OwnRequest> request = lock.next_request(situation, now);
   if (request) {
     node.call = send_own(index, *request, CallRecord::Own::lock, now);
     if (node.call == CallId{}) on_lock_answer(index, node, {}, now);

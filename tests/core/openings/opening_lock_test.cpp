@@ -323,4 +323,25 @@ TEST_CASE("A read that was denied before the first view is tried again") {
   CHECK_FALSE(world.lock.permits(world.now));
 }
 
+TEST_CASE("A denied client tries the lock again each second, but only while an operation is left to others") {
+  World world;
+  world.write_status = Status::denied;
+  world.run_with_views(3s);
+  REQUIRE(world.lock.access() == Access::denied);
+  CHECK(world.writes.size() == 1);
+
+  world.situation.is_left_to_others = true;
+  world.run_with_views(3s);
+  CHECK(world.writes.size() == 5);
+
+  world.write_status = Status::unreached;
+  world.run_with_views(10s);
+  CHECK(world.lock.access() == Access::denied);
+
+  world.write_status = Status::ok;
+  world.run_with_views(2s);
+  CHECK(world.lock.access() == Access::takes);
+  CHECK(world.is_held());
+}
+
 }  // namespace norikv::core::opening_lock_test
