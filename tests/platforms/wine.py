@@ -66,7 +66,7 @@ def install_node():
     """Returns node.exe."""
     if not (NODE / "node.exe").exists():
         run("micromamba", "create", "--yes", "--quiet", "--prefix", NODE, "--platform", "win-64", "--no-deps",
-            "--override-channels", "--channel", "conda-forge", "nodejs=22")
+            "--override-channels", "--channel", "conda-forge", "nodejs=26")
     return NODE / "node.exe"
 
 
