@@ -1,7 +1,8 @@
 #include <algorithm>
-#include <atomic>
 #include <functional>
+#include <map>
 #include <memory>
+#include <mutex>
 
 #include "client/guest.hpp"
 #include "transport/raw_peer.hpp"
@@ -14,36 +15,58 @@ using namespace norikv::test;
 
 namespace {
 
-// Replies as the wire has them.
-constexpr const char* a_view = "\x08\x01";
-constexpr const char* an_entry = "\x0a\x01v\x12\x02\x10\x05";
-constexpr const char* a_version = "\x0a\x04\x08\x01\x10\x07";  // has a term, so needs no confirmation
+constexpr const char* a_view = "\x08\x01";  // as the wire has it
+
+/// A field of a message. All fields here have less than 128 bytes, so that their length is one byte.
+std::string field(int number, const std::string& bytes) {
+  return std::string{static_cast<char>(8 * number + 2), static_cast<char>(bytes.size())} + bytes;
+}
+
+/// Removes the first field from a message, and returns its bytes.
+std::string take_field(std::string_view& message) {
+  const std::string_view bytes = message.substr(2, static_cast<std::size_t>(message.at(1)));
+  message.remove_prefix(2 + bytes.size());
+  return std::string{bytes};
+}
 
 /// A server whose every shard is cold for two requests, that loses sight of one write, and refuses another for a while.
+/// It stores the other writes, because the client reads them back, and would repeat them until they time out.
 class Server {
  public:
   [[nodiscard]] const std::string& address() const { return server_.address(); }
   /// Restores the initial state. Call between runs.
   void reset() {
+    const std::lock_guard lock{mutex_};
     cold_ = 2;
     busy_ = 1;
+    index_ = 0;
+    replies_to_gets_.clear();
   }
 
  private:
   void answer(ServerCall& call) {
-    const auto says = [&](std::string_view word) { return call.request().find(word) != std::string::npos; };
     if (call.method().ends_with("WatchCluster")) return call.send(a_view);
+    const std::lock_guard lock{mutex_};
+    std::string_view request = call.request();
+    const std::string key = take_field(request);
     if (call.method().ends_with("Get")) {
-      if (says("cold") && cold_-- > 0) return call.answer({.status = 14, .message = "NOT_LEADER", .body = {}});
-      return call.answer({.body = an_entry});
+      if (key.starts_with("cold") && cold_-- > 0)
+        return call.answer({.status = 14, .message = "NOT_LEADER", .body = {}});
+      return call.answer({.body = replies_to_gets_[key]});
     }
-    if (says("ambiguous")) return call.answer({.status = 13, .message = "Put failed: CommitTimeout", .body = {}});
-    if (says("busy") && busy_-- > 0) return call.answer({.status = 8, .message = "busy", .body = {}});
-    call.answer({.body = a_version});
+    if (key.starts_with("ambiguous"))
+      return call.answer({.status = 13, .message = "Put failed: CommitTimeout", .body = {}});
+    if (key.starts_with("busy") && busy_-- > 0) return call.answer({.status = 8, .message = "busy", .body = {}});
+    const std::string version = std::string{"\x08\x01\x10"} + ++index_;
+    replies_to_gets_[key] = field(1, take_field(request)) + field(2, version);
+    call.answer({.body = field(1, version)});
   }
 
-  std::atomic<int> cold_{2};
-  std::atomic<int> busy_{1};
+  std::mutex mutex_;
+  int cold_ = 2;
+  int busy_ = 1;
+  char index_ = 0;
+  std::map<std::string, std::string> replies_to_gets_;
   ScriptedServer server_{[this](ServerCall& call) { answer(call); }};
 };
 
