@@ -12,6 +12,7 @@ import subprocess
 import sys
 from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
+from itertools import takewhile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -70,13 +71,18 @@ def compiler_flags(build: Path) -> dict[Path, Flags]:
     return flags
 
 
+def common_start(first: Path, second: Path) -> int:
+    """How many characters the paths have in common at their start."""
+    return len(list(takewhile(bool, map(str.__eq__, str(first), str(second)))))
+
+
 def tidy_checks(files: list[Path], build: Path, tidy: str) -> list[Command]:
     """One run for all files of a target, because most of the time goes into the headers that they share."""
     flags = compiler_flags(build)
 
     def flags_of(file: Path) -> Flags:
         """Its own, or those of the nearest source, preferably in the same folder."""
-        return flags[max(flags, key=lambda source: (source.parent == file.parent, len(os.path.commonprefix([source, file]))))]
+        return flags[max(flags, key=lambda source: (source.parent == file.parent, common_start(source, file)))]
 
     units: dict[tuple[Flags, Path | None], list[Path]] = defaultdict(list)
     for file in files:
