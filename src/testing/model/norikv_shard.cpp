@@ -42,13 +42,17 @@ void NorikvShard::advance_to(TimePoint now) {
 void NorikvShard::propose(WriteId id, Write write, const ClusterConfig& config, TimePoint now) {
   advance_to(now);
   const std::uint64_t index = last_index_ + 1;
+  const CommitTimes times = commit_times(config, *leads_at_, race_->append(now));
   std::uint32_t overlapping = 1;
   for (Proposal& earlier : proposals_) {
     if (earlier.index == index) earlier.overwritten = true;
+    // The real server commits such writes together, or far enough apart for the later writer to see the earlier value.
+    if (!config.commit_delay && !earlier.done && !earlier.overwritten && earlier.write.key == write.key)
+      earlier.times = {earlier.times.appended, times.committed, times.answered};
     if (earlier.times.answered > now) ++overlapping;
   }
   max_overlapping_ = std::max(max_overlapping_, overlapping);
-  proposals_.push_back({id, std::move(write), index, commit_times(config, *leads_at_, race_->append(now))});
+  proposals_.push_back({id, std::move(write), index, times});
   advance_to(now);
 }
 

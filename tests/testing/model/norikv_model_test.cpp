@@ -94,6 +94,23 @@ TEST_CASE("Two writes of one shard that are the window apart are both applied") 
   CHECK(world.model().lost_writes() == 0);
 }
 
+TEST_CASE("A write is not committed alone while a later one of its key is pending") {
+  World world(one_node());
+  const std::string key = world.key_of(0, 0);
+  static_cast<void>(world.begin(world.key_of(0, 1), "takes the first index"));
+  world.pass(2ms);
+  const WriteTicket earlier = world.begin(key, "earlier");
+  world.pass(4ms);
+  const WriteTicket later = world.begin(key, "later");
+  world.pass(4ms);
+  CHECK_FALSE(world.poll(earlier));
+  CHECK(world.value(key) == std::nullopt);
+  world.pass(1ms);
+  CHECK(*world.poll(earlier) == Version{0, 1});
+  CHECK(*world.poll(later) == Version{0, 2});
+  CHECK(world.value(key) == "later");
+}
+
 TEST_CASE("Two writes of one shard in the same slow commit are both applied if they are the window apart") {
   World world(slow_node());
   const WriteTicket earlier = world.begin(world.key_of(0, 0), "earlier");
