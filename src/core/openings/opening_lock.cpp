@@ -66,7 +66,7 @@ std::optional<OwnRequest> OpeningLock::as_contender(const Situation& situation, 
   const bool tries_again = situation.is_left_to_others && now >= next_write_;
   if (access_ != Access::takes && !tries_again) {
     permit_ends_ = now + unlocked_time;
-    return std::nullopt;
+    return situation.is_left_to_others ? wait_until(next_write_) : std::nullopt;
   }
   if (now < next_write_) return wait_until(next_write_);
   state_ = State::claiming;

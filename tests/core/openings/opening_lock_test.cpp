@@ -331,7 +331,7 @@ TEST_CASE("A denied client tries the lock again each second, but only while an o
   CHECK(world.writes.size() == 1);
 
   world.situation.is_left_to_others = true;
-  world.run_with_views(3s);
+  world.run(3s);
   CHECK(world.writes.size() == 5);
 
   world.write_status = Status::unreached;
