@@ -6,6 +6,7 @@
 
 #include "core/shards/given_shards.hpp"
 #include "norikv.pb.h"
+#include "util/own_keys.hpp"
 #include "wire/vectors.hpp"
 
 namespace norikv::test {
@@ -397,7 +398,7 @@ core::OpId Script::about(const core::Call& call) const {
   REQUIRE(request.ParseFromString(wire::encode_get_of(*call.payload)));
   const std::string& key = request.key();
   if (!key.empty() && key.find_first_not_of("0123456789") == std::string::npos) return core::OpId{std::stoull(key)};
-  REQUIRE(call.method == a_get);
+  REQUIRE((call.method == a_get || key == util::lock_key));
   REQUIRE(shard_of(key, core::first_shard_count(options_.total_shards)) == 0);
   return core::OpId{};
 }

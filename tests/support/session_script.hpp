@@ -215,10 +215,9 @@ class Readiness {
 /// A session whose users, servers and clock are controlled by the test.
 class Script {
  public:
-  explicit Script(ClientOptions options, std::uint64_t seed = 1)
+  explicit Script(ClientOptions options, std::uint64_t seed = 1, core::OwnKeys own_keys = core::OwnKeys::unused)
       : options_(options),
-        session_(options, seed, {.time_in_repeated_turns = [this](TimePoint) { return repeated; }},
-                 core::OwnKeys::unused) {
+        session_(options, seed, {.time_in_repeated_turns = [this](TimePoint) { return repeated; }}, own_keys) {
     session_.start(now_);
     settle();
   }

@@ -86,6 +86,8 @@ class OpeningLock {
   [[nodiscard]] bool awaits_first_read() const {
     return !seen_ && in_flight_ == InFlight::nothing && state_ == State::idle && !is_repeating_read_;
   }
+  /// Any view counts, also the first one of a server, which lists no shard yet.
+  [[nodiscard]] bool has_view() const { return epoch_.has_value(); }
   [[nodiscard]] bool was_ever_read() const { return has_worked_ != Worked::nothing; }
   /// The result of the latest read; null if that has failed, or the server may have restarted since.
   [[nodiscard]] const LockValue* value() const { return seen_ ? &seen_->value : nullptr; }

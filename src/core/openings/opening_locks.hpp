@@ -47,8 +47,10 @@ class OpeningLocks {
     const Node* const node = find(index);
     const ShardKnowledge& shards = cluster_.shard_knowledge();
     const std::optional<std::uint32_t> recorded = shards.record_of(index);
-    return node != nullptr && node->lock.access() == Access::denied && shards.has_view(index) && recorded &&
-           *recorded <= Turn::most_shards_to_open && !shards.lists(index, jump_hash(key, *recorded));
+    if (node == nullptr || node->lock.access() != Access::denied || !node->lock.has_view()) return false;
+    if (!recorded || *recorded > Turn::most_shards_to_open) return false;
+    const std::uint32_t shard = jump_hash(key, *recorded);
+    return server::opens_on_request(shard) && !shards.lists(index, shard);
   }
   /// Whether an operation that is forbidden to read its key is to read the lock instead.
   [[nodiscard]] bool awaits_first_read(std::size_t index) const {

@@ -223,4 +223,17 @@ TEST_CASE("Gets that wait because the number of shards is unknown say so, unless
                                         : "the shard is probably being opened"));
 }
 
+TEST_CASE("A client that may not write the lock opens no shard after the first view of a server, which lists none") {
+  ClientOptions options = watched_nodes(1);
+  options.writes.confirm = Confirm::always;
+  Script script{options, 1, core::OwnKeys::used};
+  script.claims(0, {});
+  const auto read = script.get(1);
+  script.answer(script.expect(a_get), found("version=1;state=free;shards=16;"));
+  script.wait(10ms);
+  script.answer(script.expect(a_put), status(7, "only reads are allowed"));
+  CHECK(script.quiet());
+  CHECK(read.pending());
+}
+
 }  // namespace norikv::core_session_opening_test
