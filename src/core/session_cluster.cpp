@@ -87,7 +87,10 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
   if (!streams_.is(*node, ConnectionState::connecting) || shard_knowledge().has_view(*node))
     on_possible_restart(*node, now);
   if (end.status == grpc_status::unauthenticated) {
-    tokens_.on_refused(streams_.token(*node), *node, now, env_.random.unit());
+    // An operation that waits for the lock's read has not tried the token yet, and would never get a usable one.
+    const OpeningLocks::Node* const of_lock = locks_.find(*node);
+    if (of_lock == nullptr || of_lock->call == CallId{})
+      tokens_.on_refused(streams_.token(*node), *node, now, env_.random.unit());
     readiness_.on_refused(*node);
   }
   if (const auto report = streams_.on_end(*node, end, topology_.cluster().health(*node), now))
