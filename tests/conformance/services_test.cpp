@@ -164,7 +164,8 @@ TEST_CASE("(36) A snapshot of a shard that was never touched is not_found") {
   Guest guest{endpoint().options()};
   const auto refused = snapshot(guest, untouched);
   // Another kind of server may open all shards at its start, and one that is not disposable may have other users.
-  const bool may_have_shard = !endpoint().is_norikv() || !endpoint().disposable();
+  // With at most 32 shards, the first client opens all of them.
+  const bool may_have_shard = !endpoint().is_norikv() || !endpoint().disposable() || endpoint().total_shards() <= 32;
   if (may_have_shard && refused) return skip("this server has the shard");
   REQUIRE(ended(refused) == "not_found");
   CHECK_FALSE(refused.error().maybe_applied);

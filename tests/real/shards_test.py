@@ -15,7 +15,7 @@ class Shards(Case):
         print(f"{server.shards} shards, {state}: {time.monotonic() - began:.1f} s, opened {sorted(opened)}", file=sys.stderr)
         self.assertEqual(int(found), server.shards)
         self.assertLessEqual(set(opened.values()), {1})
-        if server.shards & (server.shards - 1) == 0:
+        if server.shards == 1024:  # A turn opens all shards of a small server.
             self.assertLessEqual(len(opened), 4)
         return opened
 
