@@ -89,7 +89,7 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
   if (end.status == grpc_status::unauthenticated) {
     // An operation that waits for the lock's read has not tried the token yet, and would never get a usable one.
     const OpeningLocks::Node* const of_lock = locks_.find(*node);
-    if (of_lock == nullptr || of_lock->call == CallId{})
+    if (of_lock == nullptr || (of_lock->call == CallId{} && of_lock->waiters.empty()))
       tokens_.on_refused(streams_.token(*node), *node, now, env_.random.unit());
     readiness_.on_refused(*node);
   }
