@@ -162,6 +162,9 @@ TEST_CASE("(36) A snapshot of a shard that was never touched is not_found") {
   if (endpoint().total_shards() < 8 || !endpoint().knows_shards())
     return skip("each shard was touched, or may have been");
   Guest guest{endpoint().options()};
+  // The proof of the number of shards opens a few of them too.
+  REQUIRE(ended(guest.get(endpoint().key("untouched", 0))) == "ok");
+  if (guest->cluster()->leader_of(untouched) != nullptr) return skip("this server has the shard");
   const auto refused = snapshot(guest, untouched);
   // Another kind of server may open all shards at its start, and one that is not disposable may have other users.
   // With at most 32 shards, the first client opens all of them.

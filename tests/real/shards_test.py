@@ -15,7 +15,9 @@ class Shards(Case):
         print(f"{server.shards} shards, {state}: {time.monotonic() - began:.1f} s, opened {sorted(opened)}", file=sys.stderr)
         self.assertEqual(int(found), server.shards)
         self.assertLessEqual(set(opened.values()), {1})
-        if server.shards == 1024:  # A turn opens all shards of a small server.
+        if server.shards <= 32 and state == "new":
+            self.assertEqual(set(opened), set(range(1, server.shards)))
+        if server.shards == 1024:
             self.assertLessEqual(len(opened), 4)
         return opened
 
@@ -25,7 +27,8 @@ class Shards(Case):
             with self.subTest(shards=shards), real_server(shards) as server:
                 created = self.check(server, "new")
                 server.do("restart")
-                self.assertEqual(self.check(server, "restarted"), created)
+                # After a slow replay the command does not wait for the other shards.
+                self.assertLessEqual(set(self.check(server, "restarted")), set(created))
 
     def store(self, server: Server, prefix: str, options: dict[str, object], warnings: str) -> None:
         with client(server, **options) as writer:
