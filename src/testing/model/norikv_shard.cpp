@@ -44,11 +44,14 @@ void NorikvShard::propose(WriteId id, Write write, const ClusterConfig& config, 
   const std::uint64_t index = last_index_ + 1;
   const CommitTimes times = commit_times(config, *leads_at_, race_->append(now));
   std::uint32_t overlapping = 1;
+  bool commits_together = false;
   for (Proposal& earlier : proposals_) {
     if (earlier.index == index) earlier.overwritten = true;
-    // The real server commits such writes together, or far enough apart for the later writer to see the earlier value.
-    if (!config.commit_delay && !earlier.done && !earlier.overwritten && earlier.write.key == write.key)
-      earlier.times = {earlier.times.appended, times.committed, times.answered};
+    // The real server commits writes of one key together, or far enough apart for the later writer to see the earlier
+    // value. The writes between them wait too, so that all are applied in the order of the log.
+    const bool is_pending = !earlier.done && !earlier.overwritten;
+    commits_together = commits_together || (!config.commit_delay && is_pending && earlier.write.key == write.key);
+    if (commits_together && is_pending) earlier.times = {earlier.times.appended, times.committed, times.answered};
     if (earlier.times.answered > now) ++overlapping;
   }
   max_overlapping_ = std::max(max_overlapping_, overlapping);

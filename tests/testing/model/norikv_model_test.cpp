@@ -111,6 +111,20 @@ TEST_CASE("A write is not committed alone while a later one of its key is pendin
   CHECK(world.value(key) == "later");
 }
 
+TEST_CASE("No write overtakes one that waits for a later write of its key") {
+  World world(one_node());
+  const std::string hot = world.key_of(0, 0);
+  const std::string other = world.key_of(0, 1);
+  for (const auto& [key, pause] :
+       {std::pair{other, 3ms}, {hot, 3ms}, {other, 1ms}, {hot, 1ms}, {other, 3ms}, {hot, 3ms}}) {
+    static_cast<void>(world.begin(key, "v"));
+    world.pass(pause);
+  }
+  CHECK(world.value(other) == std::nullopt);
+  world.pass(2ms);
+  CHECK(world.read(other).value().value().version == Version{0, 2});
+}
+
 TEST_CASE("Two writes of one shard in the same slow commit are both applied if they are the window apart") {
   World world(slow_node());
   const WriteTicket earlier = world.begin(world.key_of(0, 0), "earlier");
