@@ -215,8 +215,8 @@ constexpr Mutation all[] = {
        // A plain write goes on without a first read that the node has failed for another reason.
        const OperationRecord& write = answer.operation;
        const bool is_first_read = write.is_write() && !write.has_condition() && write.last_write() == nullptr;
-       if (is_first_read && answer.reply.status == permission_denied && answer.reply.http_status == 0 && mutant.scenario().must_confirm())
-         fail(answer.reply, data_loss);
+       if (!is_first_read || answer.reply.status != permission_denied || !mutant.scenario().must_confirm()) return;
+       fail(answer.reply, data_loss);
      }},
     {"an unconfirmed write is blamed on another client", "confirmation",
      [](Error& error) {
