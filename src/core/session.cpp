@@ -12,9 +12,10 @@
 namespace norikv::core {
 namespace {
 
-SlotQueue::Group slot_group_of(const Request& request) {
-  if (request.is_recheck()) return SlotQueue::Group::rechecks;
-  return request.is_bulk_write() ? SlotQueue::Group::bulk_writes : SlotQueue::Group::others;
+SlotQueue::Group slot_group_of(const Operation& op) {
+  if (op.request().is_recheck()) return SlotQueue::Group::rechecks;
+  const bool has_waited = op.request().is_bulk_write() || op.stage() == Stage::read_back;
+  return has_waited ? SlotQueue::Group::writes_under_way : SlotQueue::Group::others;
 }
 
 WriteFsm::Waited reason_of_wait(const Operation& op, bool has_got_slot) {
@@ -119,7 +120,7 @@ void Session::send(Operation& op, std::size_t node, TimePoint now, std::optional
   const bool is_next = admitted_at == node || !calls_.has_queue(node);
   if (!is_next || !calls_.has_slot(node, now)) {
     op.wait_for_slot(node);
-    return calls_.enqueue(node, op.id(), op.shard(), slot_group_of(op.request()));
+    return calls_.enqueue(node, op.id(), op.shard(), slot_group_of(op));
   }
   if (try_postpone_second_attempt(op, node, now)) return;
   if (op.stage_effect() == Effect::write) op.write.on_sent(write_context(now));

@@ -12,14 +12,14 @@
 
 namespace norikv::core {
 
-/// The operations that wait for a slot at one node. Bulk writes and the other operations each keep their order, and
-/// get the free slots alternately. Rechecks go first, because they show nothing once their write is committed.
+/// The operations that wait for a slot at one node. Writes under way and the other operations each keep their order,
+/// and get the free slots alternately. Rechecks go first, because they show nothing once their write is committed.
 ///
-/// A bulk write has had its wait in the scheduler. In one queue with thousands of reads it would wait again for each
-/// stage, each repetition and each send interval that it misses.
+/// A bulk write has had its wait in the scheduler, and a read-back before its write. In one queue with thousands of
+/// reads a write would wait again for each stage, each repetition and each send interval that it misses.
 class SlotQueue {
  public:
-  enum class Group : std::uint8_t { bulk_writes, others, rechecks };
+  enum class Group : std::uint8_t { writes_under_way, others, rechecks };
 
   [[nodiscard]] std::size_t size() const { return groups_[0].size() + groups_[1].size() + groups_[2].size(); }
   [[nodiscard]] bool empty() const { return size() == 0; }

@@ -55,7 +55,7 @@ TEST_CASE_METHOD(Part, "A node counts as silent after two timeouts in a row") {
 
 TEST_CASE_METHOD(Part, "Bulk writes and other operations get free slots alternately, each in their order") {
   for (const std::uint64_t id : {1, 2, 3, 4}) calls.enqueue(0, OpId{id}, 0);
-  for (const std::uint64_t id : {11, 12, 13}) calls.enqueue(0, OpId{id}, 0, SlotQueue::Group::bulk_writes);
+  for (const std::uint64_t id : {11, 12, 13}) calls.enqueue(0, OpId{id}, 0, SlotQueue::Group::writes_under_way);
   calls.leave_slot_queue(0, OpId{12});
   for (const std::uint64_t id : {11, 1, 13, 2, 3, 4}) CHECK(calls.next_grant(start).value().operation == OpId{id});
   CHECK_FALSE(calls.next_grant(start));

@@ -186,6 +186,24 @@ TEST_CASE("An update that was lost is written again as it was decided, if the ke
   CHECK(update.updated()->rounds == 1);
 }
 
+TEST_CASE("A read-back does not wait again behind the reads that wait for a slot") {
+  ClientOptions options = Confirming::options_with(test::ordered_writes);
+  options.limits.in_flight_per_node = 1;
+  Script script{options};
+  script.claims(0, {0});
+  const auto put = script.put(0);
+  script.answer(script.expect(a_get), missing());
+  const OnWire write = script.expect(a_put);
+  for (int read = 0; read < 10; ++read) static_cast<void>(script.get(0));
+  script.answer(write, written(1));
+  OnWire next = script.expect(a_get);
+  if (next.about != put.id()) {  // The first read may have got the slot of the write.
+    script.answer(next, missing());
+    next = script.expect(a_get);
+  }
+  CHECK(next.about == put.id());
+}
+
 TEST_CASE("Equal bytes with a larger index difference are another client's, and the update starts another round") {
   Confirming script;
   for (std::uint64_t index = 2; index <= 4; ++index) {  // the client learns the difference
