@@ -27,8 +27,11 @@ class Shards(Case):
             with self.subTest(shards=shards), real_server(shards) as server:
                 created = self.check(server, "new")
                 server.do("restart")
-                # After a slow replay the command does not wait for the other shards.
-                self.assertLessEqual(set(self.check(server, "restarted")), set(created))
+                # Many replays at once can be slow, and the command then does not wait for the other shards.
+                reopened = self.check(server, "restarted")
+                self.assertLessEqual(set(reopened), set(created))
+                if shards <= 4:
+                    self.assertEqual(reopened, created)
 
     def store(self, server: Server, prefix: str, options: dict[str, object], warnings: str) -> None:
         with client(server, **options) as writer:
