@@ -87,10 +87,10 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
   if (!streams_.is(*node, ConnectionState::connecting) || shard_knowledge().has_view(*node))
     on_possible_restart(*node, now);
   if (end.status == grpc_status::unauthenticated) {
-    // An operation that waits for the lock's read has not tried the token yet, and would never get a usable one.
+    // Operations that wait for a read of the lock have not tried the token. Each stream would refuse it before they do.
     const OpeningLocks::Node* const of_lock = locks_.find(*node);
-    if (of_lock == nullptr || (of_lock->call == CallId{} && of_lock->waiters.empty()))
-      tokens_.on_refused(streams_.token(*node), *node, now, env_.random.unit());
+    const bool is_untried = of_lock != nullptr && (of_lock->call != CallId{} || !of_lock->waiters.empty());
+    tokens_.on_refused(streams_.token(*node), *node, now, env_.random.unit(), is_untried);
     readiness_.on_refused(*node);
   }
   if (const auto report = streams_.on_end(*node, end, topology_.cluster().health(*node), now))

@@ -38,7 +38,7 @@ const TokenCache::Usable* TokenCache::use(TimePoint now, std::uint64_t refused) 
     // Waiting for a source that works only delays a caller, and limits the requests with a token that was revoked.
     // Waiting for a source that fails would end the caller's operation.
     const bool is_accepted = current_->accepted || (!current_->accepting.empty() && !failure().empty());
-    if (!is_accepted || current_->usable.generation == refused) return nullptr;
+    if (!(is_accepted || current_->is_untried) || current_->usable.generation == refused) return nullptr;
   } else if (current_->refresh_at <= now) {
     ask(TokenReason::expiring, now);
   }
@@ -119,8 +119,10 @@ void TokenCache::on_accepted(std::uint64_t generation, std::size_t node) {
   failures_ = 0;
 }
 
-void TokenCache::on_refused(std::uint64_t generation, std::size_t node, TimePoint now, double fraction) {
+void TokenCache::on_refused(std::uint64_t generation, std::size_t node, TimePoint now, double fraction,
+                            bool is_untried) {
   if (!current_ || current_->usable.generation != generation) return;  // already replaced
+  current_->is_untried = is_untried && !current_->refused;
   current_->accepting.erase(node);
   if (std::exchange(current_->refused, true)) return;
   refusals_ = now - latest_refusal_ < refusals_forgotten ? refusals_ + 1 : 0;

@@ -58,8 +58,9 @@ class TokenCache {
   [[nodiscard]] Step on_answer(AskId id, tl::expected<Token, std::string> answer, TimePoint now, double fraction);
   /// The node accepted a request with this token.
   void on_accepted(std::uint64_t generation, std::size_t node);
-  /// The node refused a request because of this token.
-  void on_refused(std::uint64_t generation, std::size_t node, TimePoint now, double fraction);
+  /// The node refused a request or a stream because of this token. If it `is_untried` by the waiting operations, they
+  /// may use it until it is renewed or refused again.
+  void on_refused(std::uint64_t generation, std::size_t node, TimePoint now, double fraction, bool is_untried = false);
 
   /// Replaces the current and recent tokens in a server's or transport's text with a placeholder.
   void redact(std::string& text) const;
@@ -77,6 +78,7 @@ class TokenCache {
     TimePoint ends;
     bool accepted = false;              // by some node
     bool refused = false;               // by some node
+    bool is_untried = false;            // See `on_refused`.
     std::set<std::size_t> accepting{};  // the nodes whose latest answer accepted it; kept if the source repeats it
     std::string earlier_failure{};      // of the source, just before it repeated this token
   };

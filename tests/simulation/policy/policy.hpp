@@ -171,6 +171,7 @@ class Policy {
     std::optional<TimePoint> expires;
     TimePoint given{};
     bool accepted = false, refused = false;  // by some node
+    bool refused_a_request = false;          // and not only a stream
   };
   struct StreamToken {
     std::size_t token = 0;

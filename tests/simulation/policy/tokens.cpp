@@ -58,7 +58,7 @@ void Policy::source_answers(core::AskId id, const tl::expected<Token, std::strin
 }
 
 // Each request and stream carries the latest token while it is valid. A token that one node rejects may stay in use if
-// another node has accepted it.
+// another node has accepted it. If only a stream was refused, operations that have waited for the lock may try it.
 std::size_t Policy::check_token(const core::Metadata& metadata) const {
   const auto others = std::ranges::count_if(metadata, [](const auto& entry) { return entry.first != "traceparent"; });
   if (!scenario_.options.tokens.source) {
@@ -69,7 +69,7 @@ std::size_t Policy::check_token(const core::Metadata& metadata) const {
   if (token.empty() || others != 1) fail("token", "a request or a stream has no token, or extra metadata");
   if (tokens_.empty() || token != tokens_.back().text) fail("token", "it is not the token that the source gave last");
   const KnownToken& last = tokens_.back();
-  if (last.refused && !last.accepted) fail("token", "a rejected token is sent");
+  if (last.refused_a_request && !last.accepted) fail("token", "a rejected token is sent");
   if (last.expires && *last.expires <= agenda_.now()) fail("token", "an expired token is sent");
   return tokens_.size();
 }
@@ -103,10 +103,13 @@ void Policy::stream_refused(core::WatchId id) {
 void Policy::token_answered(std::size_t token, const core::Reply& reply, bool answered) {
   if (token == 0) return;
   constexpr int unauthenticated = 16;
-  if (reply.status == unauthenticated)
-    tokens_[token - 1].refused = true;
-  else if (answered)
-    tokens_[token - 1].accepted = true;  // at least it was not rejected
+  KnownToken& known = tokens_[token - 1];
+  if (reply.status == unauthenticated) {
+    known.refused = true;
+    known.refused_a_request = true;
+  } else if (answered) {
+    known.accepted = true;  // at least it was not rejected
+  }
 }
 
 // Whether the source failed after the operation's last reply, when it may have been waiting for a token.
