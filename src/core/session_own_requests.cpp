@@ -121,6 +121,9 @@ void Session::on_lock_reply(Operation* op, const CallRecord& call, Reply& reply,
   const bool is_client_error = reply.http_status / 100 == 4 && reply.http_status != 429;
   if (answer.status == Status::unreached && is_client_error && node != nullptr && !node->lock.was_ever_read())
     answer.status = Status::rejected;
+  // The waiting operations would carry a newer token, with which they could open shards without the lock.
+  if (reply.status == grpc_status::unauthenticated && tokens_.is_replaced(call.token))
+    answer.status = Status::unreached;
   const std::optional<OpId> id = op != nullptr ? std::optional{op->id()} : std::nullopt;
   // While views arrive, a failure of the lock says nothing about the operation's own key.
   const bool is_silent = reply.status == grpc_status::deadline_exceeded;

@@ -35,6 +35,7 @@ class TokenCache {
   /// others. While the source fails, that includes a node that accepted the token before the source repeated it, unless
   /// that node has refused it since.
   [[nodiscard]] const Usable* use(TimePoint now, std::uint64_t refused = 0);
+  [[nodiscard]] bool is_replaced(std::uint64_t generation) const { return generation != generation_; }
   [[nodiscard]] const std::string& metadata_key() const { return options_.metadata_key; }
 
   /// A request for the source. `take_ask` returns each one once.
@@ -58,8 +59,8 @@ class TokenCache {
   [[nodiscard]] Step on_answer(AskId id, tl::expected<Token, std::string> answer, TimePoint now, double fraction);
   /// The node accepted a request with this token.
   void on_accepted(std::uint64_t generation, std::size_t node);
-  /// The node refused a request or a stream because of this token. If it `is_untried` by the waiting operations, they
-  /// may use it until it is renewed or refused again.
+  /// The node refused a request or a stream because of this token. If it `is_untried` by the operations that wait,
+  /// `use` still returns it until it is renewed or refused again.
   void on_refused(std::uint64_t generation, std::size_t node, TimePoint now, double fraction, bool is_untried = false);
 
   /// Replaces the current and recent tokens in a server's or transport's text with a placeholder.

@@ -105,6 +105,38 @@ TEST_CASE("A wrong token fails an operation although each stream is refused soon
   CHECK(read.failed_with(ErrorCode::unauthenticated));
 }
 
+TEST_CASE("A token that a stream has refused is not sent if no operation has waited for the lock") {
+  Script script{with_tokens(watched_nodes(1)), 1, core::OwnKeys::used};
+  script.give_token("wrong");
+  script.claims(0, {0});
+  script.end_stream(0);
+  script.wait(1s);
+  script.end_stream(0, 16, "who are you?");
+  script.wait(1s);
+  script.give_token("wrong again");
+  while (!script.streaming(0)) script.wait(10ms);
+  script.end_stream(0, 16, "who are you?");
+  const auto read = script.get(1);
+  CHECK(script.quiet());
+}
+
+TEST_CASE("If the lock's read is refused for a token that has been renewed since, the lock is read again") {
+  Script script{with_tokens(watched_nodes(1)), 1, core::OwnKeys::used};
+  const auto read = script.get(1);
+  script.give_token("stale");
+  script.asked.clear();
+  const OnWire read_of_lock = script.expect(a_get);
+  script.end_stream(0, 16, "who are you?");
+  while (script.asked.empty()) script.wait(10ms);
+  CHECK(script.asked.back().reason == TokenReason::refused);
+  script.give_token("valid");
+  script.answer(read_of_lock, unauthenticated());
+  while (script.quiet()) script.wait(10ms);
+  const OnWire next = script.expect(a_get);
+  CHECK(next.token == "Bearer valid");
+  CHECK(next.about != read.id());
+}
+
 /// One of two nodes has accepted the token "one", and the other refuses it on every stream.
 class OneRefuses : public Script {
  public:

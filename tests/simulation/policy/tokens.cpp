@@ -58,7 +58,8 @@ void Policy::source_answers(core::AskId id, const tl::expected<Token, std::strin
 }
 
 // Each request and stream carries the latest token while it is valid. A token that one node rejects may stay in use if
-// another node has accepted it. If only a stream was refused, operations that have waited for the lock may try it.
+// another node has accepted it. A refusal of a stream alone is left to the scripted tests, because it depends on the
+// lock.
 std::size_t Policy::check_token(const core::Metadata& metadata) const {
   const auto others = std::ranges::count_if(metadata, [](const auto& entry) { return entry.first != "traceparent"; });
   if (!scenario_.options.tokens.source) {
