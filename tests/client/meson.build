@@ -8,7 +8,7 @@ client_tests = executable('client_tests', assertions,
         'topology_test.cpp', 'validation_test.cpp', 'vectors_test.cpp', '../transport/raw_peer.cpp', '../transport/scripted_server.cpp'),
   cpp_args: h2_enabled ? [] : ['-DNORIKV_TEST_WITHOUT_H2'],
   include_directories: tests_include, build_by_default: false, override_options: test_options,
-  dependencies: [norikv_client_dep, norikv_testing_dep, catch_dep, grpc_dep, uv_dep, threads_dep])
+  dependencies: [norikv_client_dep, norikv_testing_dep, proto_dep, catch_dep, grpc_dep, uv_dep, threads_dep])
 foreach part : test_parts
   test('client', client_tests, args: '~[slow]~[.]', suite: ['client', 'library'], timeout: 180, priority: 1, env: part)
 endforeach

@@ -5,6 +5,7 @@
 #include <mutex>
 
 #include "client/guest.hpp"
+#include "norikv.pb.h"
 #include "transport/raw_peer.hpp"
 #include "transport/scripted_server.hpp"
 
@@ -17,18 +18,6 @@ namespace {
 
 constexpr const char* a_view = "\x08\x01";  // as the wire has it
 
-/// A field of a message. All fields here have less than 128 bytes, so that their length is one byte.
-std::string field(int number, const std::string& bytes) {
-  return std::string{static_cast<char>(8 * number + 2), static_cast<char>(bytes.size())} + bytes;
-}
-
-/// Removes the first field from a message, and returns its bytes.
-std::string take_field(std::string_view& message) {
-  const std::string_view bytes = message.substr(2, static_cast<std::size_t>(message.at(1)));
-  message.remove_prefix(2 + bytes.size());
-  return std::string{bytes};
-}
-
 /// A server whose every shard is cold for two requests, that loses sight of one write, and refuses another for a while.
 /// It stores the other writes, because the client reads them back, and would repeat them until they time out.
 class Server {
@@ -40,33 +29,45 @@ class Server {
     cold_ = 2;
     busy_ = 1;
     index_ = 0;
-    replies_to_gets_.clear();
+    entries_.clear();
   }
 
  private:
   void answer(ServerCall& call) {
     if (call.method().ends_with("WatchCluster")) return call.send(a_view);
     const std::lock_guard lock{mutex_};
-    std::string_view request = call.request();
-    const std::string key = take_field(request);
-    if (call.method().ends_with("Get")) {
-      if (key.starts_with("cold") && cold_-- > 0)
-        return call.answer({.status = 14, .message = "NOT_LEADER", .body = {}});
-      return call.answer({.body = replies_to_gets_[key]});
-    }
+    if (call.method().ends_with("Get")) return answer_get(call);
+    answer_put(call);
+  }
+
+  void answer_get(ServerCall& call) {
+    v1::GetRequest request;
+    if (!request.ParseFromString(call.request())) return call.answer({.status = 3, .body = {}});
+    if (request.key().starts_with("cold") && cold_-- > 0)
+      return call.answer({.status = 14, .message = "NOT_LEADER", .body = {}});
+    call.answer({.body = entries_[request.key()].SerializeAsString()});
+  }
+
+  void answer_put(ServerCall& call) {
+    v1::PutRequest request;
+    if (!request.ParseFromString(call.request())) return call.answer({.status = 3, .body = {}});
+    const std::string& key = request.key();
     if (key.starts_with("ambiguous"))
       return call.answer({.status = 13, .message = "Put failed: CommitTimeout", .body = {}});
     if (key.starts_with("busy") && busy_-- > 0) return call.answer({.status = 8, .message = "busy", .body = {}});
-    const std::string version = std::string{"\x08\x01\x10"} + ++index_;
-    replies_to_gets_[key] = field(1, take_field(request)) + field(2, version);
-    call.answer({.body = field(1, version)});
+    v1::PutResponse reply;
+    reply.mutable_version()->set_term(1);
+    reply.mutable_version()->set_index(++index_);
+    entries_[key].set_value(request.value());
+    *entries_[key].mutable_version() = reply.version();
+    call.answer({.body = reply.SerializeAsString()});
   }
 
   std::mutex mutex_;
   int cold_ = 2;
   int busy_ = 1;
-  char index_ = 0;
-  std::map<std::string, std::string> replies_to_gets_;
+  std::uint64_t index_ = 0;
+  std::map<std::string, v1::GetResponse> entries_;
   ScriptedServer server_{[this](ServerCall& call) { answer(call); }};
 };
 
