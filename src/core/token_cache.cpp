@@ -113,7 +113,7 @@ void TokenCache::pause(std::uint32_t retry, TimePoint now, double fraction) {
 }
 
 void TokenCache::on_accepted(std::uint64_t generation, std::size_t node) {
-  if (!current_ || current_->usable.generation != generation) return;
+  if (!current_ || is_replaced(generation)) return;
   current_->accepted = true;
   current_->accepting.insert(node);
   failures_ = 0;
@@ -121,7 +121,7 @@ void TokenCache::on_accepted(std::uint64_t generation, std::size_t node) {
 
 void TokenCache::on_refused(std::uint64_t generation, std::size_t node, TimePoint now, double fraction,
                             bool is_untried) {
-  if (!current_ || current_->usable.generation != generation) return;  // already replaced
+  if (!current_ || is_replaced(generation)) return;
   current_->is_untried = is_untried && !current_->refused;
   current_->accepting.erase(node);
   if (std::exchange(current_->refused, true)) return;
