@@ -121,17 +121,18 @@ void Session::on_lock_reply(Operation* op, const CallRecord& call, Reply& reply,
   const bool is_client_error = reply.http_status / 100 == 4 && reply.http_status != 429;
   if (answer.status == Status::unreached && is_client_error && node != nullptr && !node->lock.was_ever_read())
     answer.status = Status::rejected;
-  // The waiting operations would carry a newer token, with which they could open shards without the lock.
-  if (reply.status == grpc_status::unauthenticated && tokens_.is_replaced(call.token))
-    answer.status = Status::unreached;
+  // The refusal of an earlier token says nothing about the lock, and the waiting operations would carry the new one.
+  const bool is_outdated =
+      (answer.status == Status::rejected || answer.status == Status::denied) && tokens_.is_replaced(call.token);
+  if (is_outdated) answer.status = Status::unreached;
   const std::optional<OpId> id = op != nullptr ? std::optional{op->id()} : std::nullopt;
   // While views arrive, a failure of the lock says nothing about the operation's own key.
   const bool is_silent = reply.status == grpc_status::deadline_exceeded;
-  const bool fails_operation = id && answer.status == Status::unreached && !call.cancelled &&
+  const bool fails_operation = id && answer.status == Status::unreached && !is_outdated && !call.cancelled &&
                                (is_silent || !shard_knowledge().has_view(call.node));
   // An error page for a write or a rejected read is no sign of a restart, because the proxy may refuse only those.
-  const bool may_be_refusal =
-      answer.status == Status::rejected || (answer.status == Status::unreached && call.method != wire::Method::get);
+  const bool may_be_refusal = is_outdated || answer.status == Status::rejected ||
+                              (answer.status == Status::unreached && call.method != wire::Method::get);
   if (may_be_refusal)
     calls_.on_dropped(call);
   else if (!fails_operation)

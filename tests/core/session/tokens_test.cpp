@@ -130,7 +130,7 @@ TEST_CASE("If the lock's read is refused for a token that has been renewed since
   while (script.asked.empty()) script.wait(10ms);
   CHECK(script.asked.back().reason == TokenReason::refused);
   script.give_token("valid");
-  script.answer(read_of_lock, unauthenticated());
+  script.answer(read_of_lock, GENERATE(unauthenticated(), status(7, "the token has expired")));
   while (script.quiet()) script.wait(10ms);
   const OnWire next = script.expect(a_get);
   CHECK(next.token == "Bearer valid");
