@@ -27,8 +27,9 @@ fetch() {
 archive() {
   local source=$1 target=$2 name=$3
   shift 3
+  # Some of these sources declare a version of CMake that is older than CMake 4 accepts.
   cmake -S "$source" -B "build-$name" -G Ninja -DCMAKE_BUILD_TYPE=Release -DCMAKE_SYSTEM_NAME=Windows \
-    -DCMAKE_{C,CXX}_FLAGS=-w -DCMAKE_{C,CXX}_FLAGS_RELEASE='-O2 -DNDEBUG' \
+    -DCMAKE_{C,CXX}_FLAGS=-w -DCMAKE_{C,CXX}_FLAGS_RELEASE='-O2 -DNDEBUG' -DCMAKE_POLICY_VERSION_MINIMUM=3.5 \
     -DCMAKE_C_COMPILER=$triplet-gcc-posix -DCMAKE_CXX_COMPILER=$triplet-g++-posix "$@"
   cmake --build "build-$name" --target "$target"
   find "build-$name" -name "lib$name*.a" -exec cp {} "lib/lib$name.a" ';'
