@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Links the command `norikv` for the package, from the objects of an ordinary build and Debian's static libraries.
 
-Like the add-on it loads only the C and C++ runtime. A static glibc would crash in the system's modules for OpenSSL and
-for name lookup.
+Like the add-on it loads only the C runtime, because few systems have the libstdc++ of GCC 16. A static glibc would crash
+in the system's modules for OpenSSL and for name lookup.
 
 usage: link.py BUILD LIBRARIES PROGRAM: BUILD has built src/cli/norikv, and LIBRARIES is the folder of static_libraries.sh.
 Writes PROGRAM, and PROGRAM.LICENSES with the notices of all that is linked in.
@@ -20,8 +20,6 @@ from notices import notices  # noqa: E402
 # gRPC names re2 only as a library, but newer versions of re2 need further parts of Abseil.
 MODULES = ["grpc++", "re2", "protobuf", "libuv-static", "libnghttp2", "zlib", "openssl"]
 RUNTIME = {"-lc", "-ldl", "-lm", "-lpthread", "-lrt", "-latomic"}
-OLDER_WAIT = ["-Wl,--wrap=_ZNSt18condition_variable4waitERSt11unique_lockISt5mutexE",
-              "-x", "c", str(Path(__file__).resolve().with_name("older_wait.c")), "-x", "none"]
 # The linker does not see headers, and the archive of fmt is not one of Debian's files.
 OTHER_PACKAGES = ["libcli11-dev", "libexpected-dev", "libfmt-dev", "libxxhash-dev", "nlohmann-json3-dev"]
 
@@ -41,7 +39,7 @@ def link(build: Path, libraries: Path, program: Path) -> set[Path]:
     objects = [name for name in output("ninja", "-t", "inputs", "src/cli/norikv", cwd=build).split() if name.endswith(".o")]
     flags = output("pkg-config", "--static", "--libs", *MODULES).split()
     archives = sorted({archive_of(flag) for flag in flags if flag.startswith("-l") and flag not in RUNTIME})
-    read = output("c++", "-s", "-pthread", "-Wl,--gc-sections,--as-needed,--trace", "-o", program, *OLDER_WAIT, *objects,
+    read = output("c++", "-s", "-pthread", "-Wl,--gc-sections,--as-needed,--trace", "-static-libstdc++", "-o", program, *objects,
                   "-Wl,--start-group", libraries / "lib" / "libfmt.a", *(f"-l:{name}" for name in archives), "-Wl,--end-group",
                   cwd=build)
     return {Path(name).resolve() for name in read.splitlines() if Path(name).name in archives}

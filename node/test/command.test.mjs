@@ -61,9 +61,15 @@ test('without a program the command and serve say how to get one', async () => {
     assert.match((await support.run(serve, {}, [], 60_000, { PATH })).output, /can't start norikv: .*dev cli.*`command`/);
 });
 
+test('the packed add-on needs no libstdc++, because that of most systems is too old', packed, () => {
+  const { stdout } = run('objdump', ['-p', 'node_modules/norikv/dist/linux-x64.node']);
+  assert.match(stdout, /NEEDED +libc\.so/);
+  assert.doesNotMatch(stdout, /libstdc\+\+/);
+});
+
 test('the packed program loads only the runtime, finds names with both transports, and has its licences', packed, () => {
   const loaded = [...run('ldd', [program]).stdout.matchAll(/(\S+)\.so\S* =>/g)].map(([, name]) => name);
-  assert.deepEqual(loaded.sort(), ['libc', 'libgcc_s', 'libm', 'libstdc++']);
+  assert.deepEqual(loaded.sort(), ['libc', 'libgcc_s', 'libm']);
   const { engines, license } = JSON.parse(readFileSync('node_modules/norikv/package.json', 'utf8'));
   const needed = run('objdump', ['-p', program]).stdout;
   const minor = (version) => Number(version.split('.')[1]);
