@@ -20,7 +20,7 @@ endif
 if meson.is_subproject() or meson.has_external_property('norikv_cmake_parent')
   # Clang warns about the override, under a name that depends on its version. Since version 19 it also warns about -Ofast.
   subproject_args += cpp.get_supported_arguments('-fno-fast-math', '-Wno-overriding-option', '-Wno-overriding-t-option',
-    '-Wno-deprecated-ofast')
+    '-Wno-overriding-complex-range', '-Wno-deprecated-ofast')
 endif
 layer_args += subproject_args
 # gRPC's headers put whatever status code a server sends into an enum.
