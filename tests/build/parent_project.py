@@ -82,7 +82,12 @@ class ParentProject(unittest.TestCase):
         return str(self.folder / name)
 
     def hide_programs(self, *names: str) -> None:
+        cmake = shutil.which("cmake")
         os.environ["PATH"] = self.mirror("programs", f"{os.defpath}:{os.environ['PATH']}", names)
+        if cmake and "cmake" not in names:  # The system's own may be too old.
+            link = Path(os.environ["PATH"], "cmake")
+            link.unlink()
+            link.symlink_to(cmake)
 
     def hide_modules(self, *names: str) -> None:
         hidden = tuple(f"{name}.pc" for name in names)
