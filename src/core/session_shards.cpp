@@ -95,6 +95,7 @@ void Session::move_operations(TimePoint now) {
     writes_.enter_started(*call.place, OpId{});
   });
   std::vector<const Operation*> queued;
+  bool has_met_snapshot = false;
   for (const OpId id : operations_.ids()) {
     Operation& op = operations_.at(id);
     const Place former = op.request().place();
@@ -107,8 +108,9 @@ void Session::move_operations(TimePoint now) {
     }
     leader_table().locate(op.request());
     if (relies_on_options && !op.has_place()) op.request().has_uncertain_lane = false;
-    // A snapshot keeps its lane, but must stay behind the earlier writes that move there.
-    const bool queues_again = (relies_on_options || op.request().is_exclusive()) && !op.has_place();
+    // A snapshot keeps its lane, but must stay behind the earlier writes that move there, and ahead of the later ones.
+    has_met_snapshot = has_met_snapshot || (op.request().is_exclusive() && !op.has_place());
+    const bool queues_again = (relies_on_options || has_met_snapshot) && !op.has_place();
     if (!op.writes() || (op.request().place() == former && !queues_again)) continue;
     leave_former_lane(op, former, now);
     if (!op.has_place()) queued.push_back(&op);
