@@ -41,7 +41,7 @@ def check_programs(case, folder, **environment):
     case.assertIn("version 1, routing 1, refusal 1, loop 1", run(folder / "uses_norikv", **environment))
     case.assertIn("put and get agree", run(folder / "uses_testing", **environment))
     if case.has_prometheus:
-        case.assertIn("38 metrics", run(folder / "uses_prometheus", **environment))
+        case.assertIn("40 metrics", run(folder / "uses_prometheus", **environment))
 
 
 class Consumers(unittest.TestCase):

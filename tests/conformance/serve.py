@@ -30,6 +30,8 @@ NOT_ATOMIC = {"34"}
 NO_PROFILE = {"13", "17"}
 # Large values, skipped unless the server is disposable.
 LARGE = {"11", "12"}
+# With at most 32 shards the first client opens all of them, so that none stays unused.
+LARGE_SERVER = "40"
 
 
 def environment(**variables):
@@ -66,9 +68,9 @@ class Serve(unittest.TestCase):
 
     def test_norikv(self):
         """profile norikv passes, on a cold start and then again as a server that was used before"""
-        with serving("--shards", "16") as addresses:
+        with serving("--shards", LARGE_SERVER) as addresses:
             for _ in range(2):
-                self.check(ask(addresses, NORIKV_TEST_SHARDS="16"), ONE_NODE | VECTORS | NOT_ATOMIC)
+                self.check(ask(addresses, NORIKV_TEST_SHARDS=LARGE_SERVER), ONE_NODE | VECTORS | NOT_ATOMIC)
 
     def test_norikv_commit_delay(self):
         """profile norikv passes with the slow commits of the real server"""
@@ -92,8 +94,8 @@ class Serve(unittest.TestCase):
 
     def test_not_disposable(self):
         """a server that is not marked as disposable gets no value that could destroy it"""
-        with serving("--shards", "16") as addresses:
-            self.check(ask(addresses, disposable="", NORIKV_TEST_SHARDS="16"), ONE_NODE | VECTORS | LARGE | NOT_ATOMIC)
+        with serving("--shards", LARGE_SERVER) as addresses:
+            self.check(ask(addresses, disposable="", NORIKV_TEST_SHARDS=LARGE_SERVER), ONE_NODE | VECTORS | LARGE | NOT_ATOMIC)
 
     def test_one_shard(self):
         """a server with one shard passes, without the case that needs two"""
