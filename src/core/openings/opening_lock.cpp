@@ -193,7 +193,6 @@ void OpeningLock::on_failed_read(OwnAnswer::Status status, TimePoint last_succes
   is_repeating_read_ = status == Status::refused || (status == Status::unreached && epoch_);
   if (is_repeating_read_ && !failing_reads_) failing_reads_ = FailingReads{now};
   if (status == Status::refused) on_sign_of_life(now);
-  if (status == Status::denied && epoch_) return give_up(Access::unreadable);
   if ((status != Status::rejected && status != Status::denied) || state_ != State::idle) return;
   // Only the user's own request can show whether just the lock is rejected, so those that wait are sent now.
   if (rejected_at_ && last_success > *rejected_at_) return give_up(Access::unreadable);

@@ -301,7 +301,6 @@ TEST_CASE("A read that is never answered turns the lock off, but one that a paus
 TEST_CASE("A rejected read lets the waiting requests go, and turns the lock off only after one of them is served") {
   World world;
   world.read_status = GENERATE(Status::rejected, Status::denied);
-  if (world.read_status == Status::denied) world.lock.on_possible_restart();  // After a view, a denial is believed.
   world.run();
   CHECK(world.lock.permits(world.now));
   CHECK_FALSE(world.lock.permits(world.now + 1us));
