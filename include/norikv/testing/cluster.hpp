@@ -124,8 +124,8 @@ struct ClusterConfig {
   Duration opening{0};
 };
 
-/// A running cluster. [any thread] Stops when it is destroyed. A fault, or another change, that names a node or shard
-/// which does not exist prints a message and aborts the process, because the test would pass without its fault.
+/// A running cluster. [any thread] Stops when it is destroyed. If a fault or a change other than `restart` names a node
+/// or shard that does not exist, it prints a message and aborts, because the test would pass without that fault.
 class Cluster {
  public:
   /// Error: `invalid_argument` naming the field, or `unavailable` when a port is taken (it names the port).

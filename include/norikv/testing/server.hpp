@@ -48,8 +48,8 @@ class Server {
   [[nodiscard]] NORIKV_EXPORT ClientOptions client_options() const;
   /// "norikv://127.0.0.1:port?shards=N", for `Client::from_url`. Append further parameters with "&".
   [[nodiscard]] NORIKV_EXPORT std::string url() const;
-  /// "norikv://127.0.0.1:port", without parameters. A client made from it has to find the number of shards, as it does
-  /// in production. Append the first parameter with "?".
+  /// "norikv://127.0.0.1:port", without parameters. A client made from it learns the number of shards from the server,
+  /// as it does in production. Append the first parameter with "?".
   [[nodiscard]] NORIKV_EXPORT std::string plain_url() const;
   /// Contains `norikv.yaml`, `data/`, and `server.log` with the output since the last start.
   [[nodiscard]] NORIKV_EXPORT const std::string& folder() const noexcept;

@@ -59,7 +59,7 @@ value.
 Examples:
   norikv put user:alice hello
   norikv put logo - < logo.png
-  norikv put lock me --if-absent)";
+  norikv put owner:job42 alice --if-absent)";
 
 inline constexpr const char* get_more =
     R"(Writes the exact bytes of the value to a pipe or a file. A terminal gets a newline
@@ -133,8 +133,8 @@ Examples:
 
 inline constexpr const char* warm_more =
     R"(For start scripts: NoriKV 0.1.0 can lose data if two programs open a shard at the same moment, and
-only clients of this library take a lock for that. So run this before others can reach the server, as
-docs/deployment.md shows. Each open shard reserves 256 MiB of the server's disk; the sum
+only this library, since 0.10, takes a lock for that. So run this before others can reach the server,
+as docs/deployment.md shows. Each open shard reserves 256 MiB of the server's disk; the sum
 is printed first, on stderr. It waits for all nodes, and writes nothing but the lock.
 
 It finds the number of shards itself, reports a given number that differs, and ends when a topology
