@@ -62,7 +62,8 @@ void Session::review_openings(TimePoint now) {
     CallRecord& call = calls_.at(id);
     if (!is_of_key(call.method)) continue;
     Openings::Shards closed = shard_knowledge().may_open(call.node, call.shard, call.key);
-    if (!call.opens && (call.cancelled || closed.empty())) continue;
+    // An opening keeps its shards if they seem open now, because it may still be in flight after a restart.
+    if (closed.empty() || (call.cancelled && !call.opens)) continue;
     openings_.set_shards(id, call.node, call.started, std::move(closed));
     if (std::exchange(call.opens, true)) continue;
     if (call.runs_on()) call.deadline = std::min(call.latest, call.started + server::longest_opening);

@@ -140,6 +140,18 @@ TEST_CASE("A node may have restarted if the stream that replaces a healthy one e
   CHECK(script.quiet());
 }
 
+TEST_CASE(
+    "An opening in flight is still the only one if a view lists its shard, and the node may then have restarted") {
+  Script script{watched_nodes(1)};
+  script.get(5);
+  REQUIRE(script.expect(a_get).opens());
+  script.claims(0, {5});
+  script.end_stream(0);
+  script.wait(1ms);
+  script.get(5);
+  CHECK(script.quiet());
+}
+
 TEST_CASE("A node whose stream stays silent may have restarted") {
   Led script;
   script.wait(4s);
