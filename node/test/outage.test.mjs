@@ -1,18 +1,17 @@
 // The client's queue while the server is frozen. These tests take real time, because the library finds that out with
 // timers of its own.
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import * as support from './support.mjs';
 
+const cluster = await support.cluster({ totalShards: 4 });
 const [readsInFlight, writesInFlight] = [4096, 256];
 const times = (count, call) => Array.from({ length: count }, (_, index) => call(`${index}`));
 const outcome = (call) => call.then(() => 'ok', (error) => error.code);
@@ -26,32 +25,41 @@ async function until(condition) {
   }
 }
 
-/** `serve()` does not tell its process, which these tests have to stop. */
-async function freezable(t) {
-  const child = spawn('norikv', ['serve', '--port', '0', '--shards', '4', '--profile', 'replicated', '--until-stdin-closes']);
-  t.after(() => child.kill('SIGKILL'));
-  const [line] = await once(createInterface(child.stdout), 'line');
-  const freeze = async () => {
-    child.kill('SIGSTOP');
-    // The other threads keep answering until the main thread gets a processor and takes the signal.
-    await until(() => /^State:\s+T/m.test(readFileSync(`/proc/${child.pid}/status`, 'utf8')));
-  };
-  return { node: line.replace('listening ', ''), freeze, thaw: () => child.kill('SIGCONT') };
-}
-
-/** The address of a unix socket that leads to `node`. */
-async function unixRelay(t, node) {
-  const folder = mkdtempSync(join(tmpdir(), 'norikv-'));
-  const relay = createServer((socket) => {
-    const upstream = connect(node.split(':')[1], '127.0.0.1').on('error', () => {});
-    socket.on('error', () => {}).pipe(upstream).pipe(socket);
+/**
+ * A relay to the cluster, which listens on a TCP port or on a unix socket, and forwards nothing while it is frozen.
+ *
+ * It never answers on a connection from after the freeze. A busy server that continues can answer there long before it
+ * does on the old one, and the client would then rightly close the old one with its writes.
+ */
+async function freezable(t, { unix = false } = {}) {
+  const [host, port] = cluster.options.nodes[0].split(':');
+  const [sockets, directions] = [[], []];
+  let wasFrozen = false;
+  const relay = createServer({ noDelay: true }, (socket) => {
+    sockets.push(socket.on('error', () => {}));
+    if (wasFrozen) return;
+    const upstream = connect({ host, port, noDelay: true }).on('error', () => {});
+    sockets.push(upstream);
+    directions.push([socket, upstream], [upstream, socket]);
+    socket.pipe(upstream).pipe(socket);
   });
-  await once(relay.listen(join(folder, 'socket')), 'listening');
+  const folder = mkdtempSync(join(tmpdir(), 'norikv-'));
+  await once(relay.listen(unix ? { path: join(folder, 'socket') } : { host, port: 0 }), 'listening');
   t.after(() => {
     relay.close();
+    for (const socket of sockets) socket.destroy();
     rmSync(folder, { recursive: true, force: true });
   });
-  return `unix:${relay.address()}`;
+  return {
+    node: unix ? `unix:${relay.address()}` : `${host}:${relay.address().port}`,
+    freeze() {
+      wasFrozen = true;
+      for (const [from, to] of directions) from.unpipe(to);
+    },
+    thaw() {
+      for (const [from, to] of directions) from.pipe(to);
+    },
+  };
 }
 
 /** A client that has opened its shards and needs no read before a write, so that its writes are sent at once. */
@@ -65,7 +73,7 @@ async function warmClient(t, node, options) {
 test('with failFast queued and new calls end while a frozen server has those in flight', support.onHost, async (t) => {
   const server = await freezable(t);
   const client = await warmClient(t, server.node, { failFast: true });
-  await server.freeze();
+  server.freeze();
   // The last write of the key 0 is beyond the limit for followers, so it waits behind its key.
   const writes = [...times(writesInFlight + 2, (value) => client.put('0', value)),
     ...times(writesInFlight + 100, (key) => client.put(`${Number(key) + 1}`, 'new'))].map(outcome);
@@ -87,15 +95,15 @@ test('with failFast queued and new calls end while a frozen server has those in 
 });
 
 test('queued calls wait without failFast, and for a node that is down only by its silence', support.onHost, async (t) => {
-  const server = await freezable(t);
   // A unix socket has no check of its connection, so its node never counts as unreachable.
-  const clients = [await warmClient(t, server.node), await warmClient(t, await unixRelay(t, server.node), { failFast: true })];
-  await server.freeze();
+  const servers = [await freezable(t), await freezable(t, { unix: true })];
+  const clients = [await warmClient(t, servers[0].node), await warmClient(t, servers[1].node, { failFast: true })];
+  for (const server of servers) server.freeze();
   const writes = clients.flatMap((client, index) => times(writesInFlight + 10, (key) => outcome(client.put(`${index}/${key}`, ''))));
   await until(() => clients.every(isDown));
   writes.push(...clients.map((client, index) => outcome(client.put(`${index}/new`, ''))));
   await sleep(200);  // The queue asks the library every 50 ms.
   assert.deepEqual(clients.map((client) => client.stats().queued), [11, 11]);
-  server.thaw();
+  for (const server of servers) server.thaw();
   assert.deepEqual(new Set(await Promise.all(writes)), new Set(['ok']));
 });
