@@ -227,6 +227,23 @@ TEST_CASE("After a restart a watch opens its shard at once, unless its client ca
   CHECK(guest.loop().run_until([&] { return value == "new"; }, 4s) == !is_denied);
 }
 
+TEST_CASE("After a restart a watch does not open its shard at once if a proxy denies every request for the lock") {
+  Cluster cluster = start({.election = 5ms, .opening = 1ms});
+  const testing::Fault fault = cluster.reply_with(denial(), {.key = std::string{util::lock_key}});
+  Guest guest{cluster};
+  const std::string key = key_of(1);
+  std::string value;
+  const Subscription subscription = guest->watch(key, {.interval = 20ms}).subscribe([&](const KeyEvent& event) {
+    if (event.has_new_state()) value = event.after ? event.after->value : "none";
+  });
+  REQUIRE(guest.loop().run_until([&] { return value == "none"; }));
+  cluster.stop(0);
+  REQUIRE(guest.loop().run_until([&] { return guest->cluster()->nodes.front().health != NodeHealth::up; }));
+  cluster.seed(key, "new");
+  REQUIRE(cluster.restart(0));
+  CHECK_FALSE(guest.loop().run_until([&] { return value == "new"; }, 4s));
+}
+
 // With three keys or more, equal wrong samples could make an estimate of the offset certain.
 TEST_CASE("Of two new clients that put the same values with absent, at most one succeeds for each key") {
   // Without a window of overlap, no two writes get the same index.

@@ -188,15 +188,16 @@ void OpeningLock::on_not_stored(const Written& written, TimePoint now) {
 /// The lock is given up only if the node is seen to work while its reads fail, because an outage fails them too.
 void OpeningLock::on_failed_read(OwnAnswer::Status status, TimePoint last_success, TimePoint now) {
   using Status = OwnAnswer::Status;
-  seen_.reset();
+  const bool was_readable = std::exchange(seen_, std::nullopt).has_value();
   next_read_ = now + poll_interval;
   is_repeating_read_ = status == Status::refused || (status == Status::unreached && epoch_);
   if (is_repeating_read_ && !failing_reads_) failing_reads_ = FailingReads{now};
   if (status == Status::refused) on_sign_of_life(now);
-  if ((status != Status::rejected && status != Status::denied) || state_ != State::idle) return;
+  if ((status != Status::rejected && status != Status::denied) || state_ != State::idle || was_readable) return;
+  rejected_at_ = rejected_at_.value_or(now);
+  const bool is_permanent_denial = status == Status::denied && has_view() && !was_ever_read();
+  if (is_permanent_denial || last_success > *rejected_at_) return give_up(Access::unreadable);
   // Only the user's own request can show whether just the lock is rejected, so those that wait are sent now.
-  if (rejected_at_ && last_success > *rejected_at_) return give_up(Access::unreadable);
-  rejected_at_ = now;
   permit_ends_ = now + Duration{1};
 }
 
@@ -235,7 +236,6 @@ void OpeningLock::on_possible_restart() {
   failed_writes_ = 0;
   is_repeating_read_ = false;
   failing_reads_.reset();
-  rejected_at_.reset();
 }
 
 }  // namespace norikv::core

@@ -301,6 +301,7 @@ TEST_CASE("A read that is never answered turns the lock off, but one that a paus
 TEST_CASE("A rejected read lets the waiting requests go, and turns the lock off only after one of them is served") {
   World world;
   world.read_status = GENERATE(Status::rejected, Status::denied);
+  if (world.read_status == Status::denied) world.lock.on_possible_restart();  // After a view, a denial is believed.
   world.run();
   CHECK(world.lock.permits(world.now));
   CHECK_FALSE(world.lock.permits(world.now + 1us));
@@ -308,6 +309,30 @@ TEST_CASE("A rejected read lets the waiting requests go, and turns the lock off 
   if (is_served) world.last_success = world.now + 1ms;
   world.run(1s);
   CHECK(world.lock.access() == (is_served ? Access::unreadable : Access::takes));
+}
+
+TEST_CASE("If the lock has been readable, one rejection permits nothing, and further ones do not turn the lock off") {
+  World world;
+  world.store(LockValue{State::held, "other", 1, 10});
+  world.run();
+  world.read_status = GENERATE(Status::rejected, Status::denied);
+  world.run(OpeningLock::poll_interval);
+  CHECK_FALSE(world.lock.permits(world.now));
+  world.run(1s);
+  CHECK(world.lock.permits(world.now));
+  CHECK(world.lock.access() == Access::takes);
+}
+
+TEST_CASE("If only the lock was rejected before a restart, the first rejection after it turns the lock off again") {
+  World world;
+  world.read_status = GENERATE(Status::rejected, Status::denied);
+  world.run();
+  world.last_success = world.now + 1ms;
+  world.run(1s);
+  world.lock.on_possible_restart();
+  REQUIRE(world.lock.access() == Access::takes);
+  world.step();
+  CHECK(world.lock.access() == Access::unreadable);
 }
 
 TEST_CASE("A read that was denied before the first view is tried again") {
