@@ -193,7 +193,9 @@ void OpeningLock::on_failed_read(OwnAnswer::Status status, TimePoint last_succes
   is_repeating_read_ = status == Status::refused || (status == Status::unreached && epoch_);
   if (is_repeating_read_ && !failing_reads_) failing_reads_ = FailingReads{now};
   if (status == Status::refused) on_sign_of_life(now);
-  if ((status != Status::rejected && status != Status::denied) || state_ != State::idle || was_readable) return;
+  if ((status != Status::rejected && status != Status::denied) || state_ != State::idle) return;
+  is_repeating_read_ = was_readable;  // One rejection can be a passing fault of a gateway.
+  if (is_repeating_read_) return;
   rejected_at_ = rejected_at_.value_or(now);
   const bool is_permanent_denial = status == Status::denied && has_view() && !was_ever_read();
   if (is_permanent_denial || last_success > *rejected_at_) return give_up(Access::unreadable);
@@ -236,6 +238,8 @@ void OpeningLock::on_possible_restart() {
   failed_writes_ = 0;
   is_repeating_read_ = false;
   failing_reads_.reset();
+  // A proxy that has never served the lock will reject it again, and watches must not open their shards at once then.
+  if (was_ever_read()) rejected_at_.reset();
 }
 
 }  // namespace norikv::core

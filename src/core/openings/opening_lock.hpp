@@ -157,7 +157,7 @@ class OpeningLock {
     std::optional<TimePoint> give_up_at{};
   };
   std::optional<FailingReads> failing_reads_;
-  std::optional<TimePoint> rejected_at_;  // the first read since one was served; kept across a restart
+  std::optional<TimePoint> rejected_at_;  // the first read since one was served
 };
 
 }  // namespace norikv::core

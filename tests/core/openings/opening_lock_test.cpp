@@ -318,8 +318,16 @@ TEST_CASE("If the lock has been readable, one rejection permits nothing, and fur
   world.read_status = GENERATE(Status::rejected, Status::denied);
   world.run(OpeningLock::poll_interval);
   CHECK_FALSE(world.lock.permits(world.now));
+  CHECK_FALSE(world.lock.awaits_first_read());  // An operation would read it again at once.
   world.run(1s);
   CHECK(world.lock.permits(world.now));
+  CHECK(world.lock.access() == Access::takes);
+
+  // A success between two unrelated rejections, such as those of two expired tokens, says nothing.
+  world.last_success = world.now + 1ms;
+  world.now += 1h;
+  world.lock.on_possible_restart();
+  world.step();
   CHECK(world.lock.access() == Access::takes);
 }
 
