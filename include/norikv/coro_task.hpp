@@ -227,15 +227,19 @@ inline Task<void> PromiseOf<void>::get_return_object() noexcept {
   return Task<void>{std::coroutine_handle<PromiseOf>::from_promise(*this)};
 }
 
-/// A coroutine without an awaiter; it destroys itself on completion.
-struct Detached {
+/// A coroutine without an awaiter; it destroys itself on completion. It starts only after the call that creates it has
+/// returned, because with g++ 16 that call still writes to the frame, while another thread may be ending the coroutine.
+struct [[nodiscard]] Detached {
   struct promise_type {  // NOLINT(readability-identifier-naming)
-    [[nodiscard]] Detached get_return_object() const noexcept { return {}; }
-    [[nodiscard]] std::suspend_never initial_suspend() const noexcept { return {}; }
+    [[nodiscard]] Detached get_return_object() noexcept {
+      return {std::coroutine_handle<promise_type>::from_promise(*this)};
+    }
+    [[nodiscard]] std::suspend_always initial_suspend() const noexcept { return {}; }
     [[nodiscard]] std::suspend_never final_suspend() const noexcept { return {}; }
     void return_void() const noexcept {}
     [[noreturn]] void unhandled_exception() const noexcept { std::terminate(); }
   };
+  std::coroutine_handle<> coroutine;
 };
 inline Detached run(Task<void> task) { co_await std::move(task); }
 
@@ -259,12 +263,12 @@ Detached call_and_run(Function function) {
 
 /// Starts a detached task from outside a coroutine. It runs on the calling thread until it first suspends. An uncaught
 /// exception terminates the process.
-inline void spawn(Task<void> task) { detail::run(std::move(task)); }
+inline void spawn(Task<void> task) { detail::run(std::move(task)).coroutine.resume(); }
 
 /// The form for a lambda with captures: `spawn([&]() -> Task<> { ... })`. It calls the lambda, and keeps it alive until
 /// the coroutine ends.
 template <class Function>
 requires std::is_same_v<std::invoke_result_t<Function&>, Task<void>>
-void spawn(Function function) { detail::call_and_run(std::move(function)); }
+void spawn(Function function) { detail::call_and_run(std::move(function)).coroutine.resume(); }
 
 }  // namespace norikv::coro
