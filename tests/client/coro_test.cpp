@@ -317,10 +317,10 @@ TEST_CASE("A result that is there before the submitting call has returned waits 
     too_early = went_on;
     return Operation{};
   };
-  [](auto operation, std::atomic<bool>& to) -> Plain {
+  coro::spawn([](auto operation, std::atomic<bool>& to) -> coro::Task<> {
     const Result<void> result = co_await std::move(operation);
     to = result.has_value();
-  }(coro::detail::operation<Result<void>>(submit), went_on);
+  }(coro::detail::operation<Result<void>>(submit), went_on));
   other.join();
   CHECK(went_on);
   CHECK_FALSE(too_early);
