@@ -19,7 +19,7 @@ def compile_all():
 
     def errors_of(unit):
         words = shlex.split(unit["command"].replace("-isystem ", "-isystem"))
-        flags = [word for word in words if word.startswith(("-I", "-isystem", "-D", "-std"))]
+        flags = [word for word in words if word.startswith(("-I", "-isystem", "-D", "-std", "--std"))]
         try:
             run(zig, "c++", "-target", "aarch64-macos.14.0", "-g0", "-fno-sanitize=undefined", "-Werror=unguarded-availability",
                 *flags, *(f"-isystem{folder}" for folder in folders), "-c", unit["file"],
