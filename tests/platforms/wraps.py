@@ -24,8 +24,8 @@ def install_tools() -> None:
         # pip names the Python of this system in the program's first line, and Ninja runs the program in the other one.
         program = HERE / name / "bin" / "meson"
         program.write_text("#!/usr/bin/python3\n" + program.read_text().partition("\n")[2])
-    run("micromamba", "create", "--yes", "--quiet", "--prefix", HERE / "newest-compiler", "--override-channels",
-        "--channel", "conda-forge", "gxx_linux-64")
+    run("micromamba", "create", "--yes", "--quiet", "--prefix", HERE / "gcc-16", "--override-channels",
+        "--channel", "conda-forge", "gxx_impl_linux-64=16")
 
 
 def write_parent() -> None:

@@ -23,9 +23,9 @@ import report  # noqa: E402
 from commands import run  # noqa: E402
 
 FOLDER, OUTSIDE_NODE = Path(sys.argv.pop(1)), sys.argv.pop(1)
-NEWEST_TOOLS = FOLDER / "newest-compiler" / "bin" / "x86_64-conda-linux-gnu"
-COMPILERS = {"system": {"CC": "gcc", "CXX": "g++"}, "oldest": {"CC": "gcc-12", "CXX": "g++-12"},
-             "newest": {"CC": f"{NEWEST_TOOLS}-gcc", "CXX": f"{NEWEST_TOOLS}-g++"}}
+# The compiler is the one that docs/building.md recommends.
+GCC = FOLDER / "gcc-16" / "bin" / "x86_64-conda-linux-gnu"
+COMPILER = {"CC": f"{GCC}-gcc --sysroot=/", "CXX": f"{GCC}-g++ --sysroot=/"}
 MESONS = {"system": Path("/usr"), "oldest": FOLDER / "meson-1.0", "newest": FOLDER / "meson-newest"}
 LIMIT = 600  # seconds; catches a hang of a program
 
@@ -33,12 +33,12 @@ LIMIT = 600  # seconds; catches a hang of a program
 class Parent(unittest.TestCase):
     def meson(self, *arguments: str | Path) -> str:
         said: str = run(sys.executable, self.tools / "bin" / "meson", *arguments, cwd=self.project, PYTHONPATH=self.tools,
-                        **self.compiler)
+                        **COMPILER)
         return said
 
-    def configure(self, meson: str, compiler: str, *options: str) -> str:
+    def configure(self, meson: str, *options: str) -> str:
         """Configures a new copy of the parent in a folder with a space, and returns what Meson said."""
-        self.tools, self.compiler = MESONS[meson], COMPILERS[compiler]
+        self.tools = MESONS[meson]
         self.project = Path(shutil.copytree(FOLDER / "parent", FOLDER / f"parent of {self._testMethodName}"))
         self.out = self.project / "build"
         # Since Meson 1.8 the command line reaches further into subprojects than the parent's own werror=true.
@@ -48,9 +48,9 @@ class Parent(unittest.TestCase):
 
 
 class Configured(Parent):
-    def check_all_wraps(self, meson: str, compiler: str, *options: str) -> None:
+    def check_all_wraps(self, meson: str, *options: str) -> None:
         """Only the parent's warnings are errors, gRPC and its libraries get C++17, and what the manual lists is installed."""
-        self.configure(meson, compiler, "--wrap-mode=forcefallback", "-Dnorikv:tests=enabled", *options)
+        self.configure(meson, "--wrap-mode=forcefallback", "-Dnorikv:tests=enabled", *options)
         units = json.loads((self.out / "compile_commands.json").read_text())
         strict = [unit["output"] for unit in units if re.findall(r" -W(no-)?error ", unit["command"])[-1:] == [""]]
         self.assertEqual({output.partition(".")[0] for output in strict}, {"client", "cluster", "exiting"})
@@ -63,25 +63,24 @@ class Configured(Parent):
 
     def test_as_in_manual(self) -> None:
         """Debian's Meson takes the wraps without any option"""
-        self.assertEqual(self.configure("system", "system").count("-Dnorikv:grpc=disabled"), 1)
+        self.assertEqual(self.configure("system").count("-Dnorikv:grpc=disabled"), 1)
         self.assertIn("libnorikv_h2", (self.out / "build.ninja").read_text())
 
     def test_oldest(self) -> None:
-        """the oldest supported Meson, and the compiler version of our cross builds, configure all wraps"""
-        self.check_all_wraps("oldest", "oldest")
+        """the oldest supported Meson configures all wraps"""
+        self.check_all_wraps("oldest")
 
     def test_newest(self) -> None:
-        """the newest Meson and compiler configure all wraps, also with an old standard on the command line"""
-        self.check_all_wraps("newest", "newest", "-Dcpp_std=c++14")
+        """the newest Meson configures all wraps, also with an old standard on the command line"""
+        self.check_all_wraps("newest", "-Dcpp_std=c++14")
 
 
 class Wraps(Parent):
-    def build(self, meson: str, compiler: str, *options: str) -> str:
+    def build(self, meson: str, *options: str) -> str:
         start = time.monotonic()
-        said = self.configure(meson, compiler, "--wrap-mode=forcefallback", *options)
+        said = self.configure(meson, "--wrap-mode=forcefallback", *options)
         steps = self.meson("compile", "-C", self.out).count("\n[")
-        version = run(self.compiler["CXX"], "-dumpfullversion").strip()
-        print(f"Meson {self.meson('--version').strip()}, g++ {version}: {steps} steps in {time.monotonic() - start:.0f} s", flush=True)
+        print(f"Meson {self.meson('--version').strip()}: {steps} steps in {time.monotonic() - start:.0f} s", flush=True)
         return said
 
     @contextlib.contextmanager
@@ -122,34 +121,27 @@ class Wraps(Parent):
             print(f"conformance with {transport}: {counts}", flush=True)
             self.assertRegex(counts, r"^[1-9]\d+ passed, 0 failed")
 
-    def check_with_grpc(self, meson: str, compiler: str) -> None:
-        self.assertEqual(self.build(meson, compiler).count("-Dnorikv:grpc=disabled"), 1)
-        self.check_transports()
-        self.check_conformance()
-
-    def check_without_grpc(self, meson: str, compiler: str, *options: str) -> None:
-        self.assertNotIn("abseil", self.build(meson, compiler, "-Dnorikv:grpc=disabled", *options))
+    def check_without_grpc(self, meson: str, *options: str) -> None:
+        self.assertNotIn("abseil", self.build(meson, "-Dnorikv:grpc=disabled", *options))
         self.check_client(f"norikv://{OUTSIDE_NODE}")
 
     def test_default(self) -> None:
         """the newest Meson builds the parent with norikv's default options"""
-        self.check_with_grpc("newest", "system")
-
-    def test_newest_compiler(self) -> None:
-        """all wraps compile with the newest compiler"""
-        self.check_with_grpc("newest", "newest")
+        self.assertEqual(self.build("newest").count("-Dnorikv:grpc=disabled"), 1)
+        self.check_transports()
+        self.check_conformance()
 
     def test_without_grpc(self) -> None:
         """the newest Meson builds the parent without gRPC, and its installed program runs without the build folder"""
         prefix = FOLDER / "private-prefix"
-        self.check_without_grpc("newest", "system", f"--prefix={prefix}")
+        self.check_without_grpc("newest", f"--prefix={prefix}")
         self.meson("install", "-C", self.out)
         self.out.rename(self.project / "moved")
         self.check_client(f"norikv://{OUTSIDE_NODE}", prefix / "bin")
 
-    def test_oldest_tools(self) -> None:
-        """the oldest supported Meson and compiler build the parent without gRPC, and then with all wraps"""
-        self.check_without_grpc("oldest", "oldest")
+    def test_oldest_meson(self) -> None:
+        """the oldest supported Meson builds the parent without gRPC, and then with all wraps"""
+        self.check_without_grpc("oldest")
         self.meson("configure", self.out, "-Dnorikv:grpc=enabled")
         self.meson("compile", "-C", self.out)
         self.check_transports()

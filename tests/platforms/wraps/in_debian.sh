@@ -4,6 +4,6 @@ set -euo pipefail
 # shellcheck source=tests/platforms/minimal_debian.sh
 . "$(dirname "$0")/../minimal_debian.sh"
 
-# These are the packages that docs/building.md lists for wraps, and the compiler version of our cross builds. FOLDER has the other tools.
-install_debian trixie g++,g++-12,meson,ninja-build,git,ca-certificates,perl,make
+# These are the packages that docs/building.md lists for wraps. FOLDER has the other tools.
+install_debian trixie g++,meson,ninja-build,git,ca-certificates,perl,make
 in_debian "$1" env --ignore-environment PATH=/usr/bin HOME="$1" LANG=C.UTF-8 "${@:2}"
