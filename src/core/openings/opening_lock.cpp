@@ -116,10 +116,10 @@ std::optional<OwnRequest> OpeningLock::wait_until(TimePoint at) {
 
 // --- answers ---
 
-void OpeningLock::on_answer(const OwnAnswer& answer, TimePoint last_success, TimePoint now) {
+void OpeningLock::on_answer(const OwnAnswer& answer, TimePoint newest_served, TimePoint now) {
   const bool is_ok = answer.status == OwnAnswer::Status::ok;
   if (std::exchange(in_flight_, InFlight::nothing) == InFlight::read)
-    return is_ok ? on_read(answer.entry, now) : on_failed_read(answer.status, last_success, now);
+    return is_ok ? on_read(answer.entry, now) : on_failed_read(answer.status, newest_served, now);
   if (answer.status == OwnAnswer::Status::denied) {
     next_write_ = now + pause_after_denial;
     return give_up(Access::denied);
@@ -186,7 +186,7 @@ void OpeningLock::on_not_stored(const Written& written, TimePoint now) {
 }
 
 /// The lock is given up only if the node is seen to work while its reads fail, because an outage fails them too.
-void OpeningLock::on_failed_read(OwnAnswer::Status status, TimePoint last_success, TimePoint now) {
+void OpeningLock::on_failed_read(OwnAnswer::Status status, TimePoint newest_served, TimePoint now) {
   using Status = OwnAnswer::Status;
   const bool was_readable = std::exchange(seen_, std::nullopt).has_value();
   next_read_ = now + poll_interval;
@@ -198,7 +198,7 @@ void OpeningLock::on_failed_read(OwnAnswer::Status status, TimePoint last_succes
   if (is_repeating_read_) return;
   rejected_at_ = rejected_at_.value_or(now);
   const bool is_permanent_denial = status == Status::denied && has_view() && !was_ever_read();
-  if (is_permanent_denial || last_success > *rejected_at_) return give_up(Access::unreadable);
+  if (is_permanent_denial || newest_served >= *rejected_at_) return give_up(Access::unreadable);
   // Only the user's own request can show whether just the lock is rejected, so those that wait are sent now.
   permit_ends_ = now + Duration{1};
 }

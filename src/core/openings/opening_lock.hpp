@@ -71,8 +71,8 @@ class OpeningLock {
   [[nodiscard]] std::optional<TimePoint> next_deadline() const { return deadline_; }
   /// A read is about to be sent. An operation may make it if the lock `awaits_first_read`. `on_answer` must follow.
   void on_read_sent(TimePoint now);
-  /// `last_success`: when the node has last served a request of the user.
-  void on_answer(const OwnAnswer& answer, TimePoint last_success, TimePoint now);
+  /// `newest_served`: when the newest request of the user that the node has served was sent.
+  void on_answer(const OwnAnswer& answer, TimePoint newest_served, TimePoint now);
   void on_view(std::uint64_t epoch, TimePoint now);
   void on_possible_restart();
   /// The connection has failed, which may be all that has kept the views away.
@@ -124,7 +124,7 @@ class OpeningLock {
   void on_read(const std::optional<Entry>& found, TimePoint now);
   void on_stored(TimePoint sent, TimePoint now);
   void on_not_stored(const Written& written, TimePoint now);
-  void on_failed_read(OwnAnswer::Status status, TimePoint last_success, TimePoint now);
+  void on_failed_read(OwnAnswer::Status status, TimePoint newest_served, TimePoint now);
   void on_sign_of_life(TimePoint now);
   void give_up(Access access);
 

@@ -49,7 +49,7 @@ void Session::continue_after_lock_read(Operation& op, const CallRecord& call, Ti
 void Session::on_lock_answer(std::size_t index, OpeningLocks::Node& node, const OwnAnswer& answer, TimePoint now) {
   const Access before = node.lock.access();
   node.call = {};
-  node.lock.on_answer(answer, calls_.last_success(index), now);
+  node.lock.on_answer(answer, calls_.newest_served(index), now);
   learn_from_lock(index, node, now);
   if (before == Access::takes && node.lock.access() != before) on_lock_problem(index, node.lock.access(), now);
 }

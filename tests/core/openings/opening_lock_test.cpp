@@ -35,13 +35,13 @@ struct World {
     return {write_status};
   }
   /// Serves the next request, which must be due.
-  void step() { lock.on_answer(serve(lock.next_request(situation, now).value()), last_success, now); }
+  void step() { lock.on_answer(serve(lock.next_request(situation, now).value()), newest_served, now); }
   /// Serves all requests that are due within this time.
   void run(Duration time = 0s) {
     for (const TimePoint end = now + time;;) {
       while (const std::optional<OwnRequest> request = lock.next_request(situation, now)) {
         const OwnAnswer answer = serve(*request);
-        lock.on_answer(answer, last_success, now);
+        lock.on_answer(answer, newest_served, now);
       }
       if (now >= end) return;
       now = std::min(lock.next_deadline().value_or(end), end);
@@ -67,7 +67,7 @@ struct World {
   OpeningLock lock;
   OpeningLock::Situation situation{.is_wanted = true};
   TimePoint now{1h};
-  TimePoint last_success{};
+  TimePoint newest_served{};
   std::optional<Entry> key;
   std::uint64_t index = 0;
   Status read_status = Status::ok;
@@ -306,7 +306,7 @@ TEST_CASE("A rejected read lets the waiting requests go, and turns the lock off 
   CHECK(world.lock.permits(world.now));
   CHECK_FALSE(world.lock.permits(world.now + 1us));
   const bool is_served = GENERATE(false, true);
-  if (is_served) world.last_success = world.now + 1ms;
+  if (is_served) world.newest_served = world.now + 1ms;
   world.run(1s);
   CHECK(world.lock.access() == (is_served ? Access::unreadable : Access::takes));
 }
@@ -324,7 +324,7 @@ TEST_CASE("If the lock has been readable, one rejection permits nothing, and fur
   CHECK(world.lock.access() == Access::takes);
 
   // A success between two unrelated rejections, such as those of two expired tokens, says nothing.
-  world.last_success = world.now + 1ms;
+  world.newest_served = world.now + 1ms;
   world.now += 1h;
   world.lock.on_possible_restart();
   world.step();
@@ -335,7 +335,7 @@ TEST_CASE("If only the lock was rejected before a restart, the first rejection a
   World world;
   world.read_status = GENERATE(Status::rejected, Status::denied);
   world.run();
-  world.last_success = world.now + 1ms;
+  world.newest_served = world.now + 1ms;
   world.run(1s);
   world.lock.on_possible_restart();
   REQUIRE(world.lock.access() == Access::takes);
@@ -348,7 +348,7 @@ TEST_CASE("A read that was denied before the first view is tried again") {
   world.lock.on_possible_restart();
   world.read_status = Status::denied;
   world.run();
-  world.last_success = world.now + 1ms;
+  world.newest_served = world.now + 1ms;
   world.run(1s);
   REQUIRE(world.lock.access() == Access::unreadable);
   world.lock.on_view(0, world.now);

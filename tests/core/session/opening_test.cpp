@@ -1,3 +1,5 @@
+#include <algorithm>
+
 #include "support/session_script.hpp"
 
 namespace norikv::core_session_opening_test {
@@ -246,6 +248,30 @@ TEST_CASE("A client that may not write the lock opens no shard after the first v
   script.answer(script.expect(a_put), status(7, "only reads are allowed"));
   CHECK(script.quiet());
   CHECK(read.pending());
+}
+
+TEST_CASE("Only a request that is sent after the lock's read was rejected shows that a proxy rejects just the lock") {
+  ClientOptions options = watched_nodes(1);
+  options.writes.confirm = Confirm::always;
+  Script script{options, 1, core::OwnKeys::used};
+  script.claims(0, {0});
+  const Answer rejection = status(16, "the token has expired");
+  script.search_vectors();  // It needs no lock.
+  const OnWire earlier = script.expect(a_search);
+  script.wait(10ms);
+  script.get(1);
+  script.answer(script.expect(a_get), rejection);
+  const OnWire later = script.expect(a_get);
+  script.wait(10ms);
+  script.answer(earlier, no_matches());
+  const bool is_later_served = GENERATE(false, true);
+  script.answer(later, is_later_served ? found("x") : rejection);
+
+  script.wait(200ms);
+  script.get(2);
+  script.answer(script.expect(a_get), rejection);
+  CHECK(std::ranges::count(script.warnings, WarningKind::opening_without_lock, &WarningEvent::kind) ==
+        (is_later_served ? 1 : 0));
 }
 
 }  // namespace norikv::core_session_opening_test
