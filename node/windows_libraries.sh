@@ -108,7 +108,8 @@ pkgconfig = 'pkg-config'
 pkg_config_libdir = '$PWD/pkgconfig'
 needs_exe_wrapper = true
 [built-in options]
-cpp_link_args = ['-static']
+# In C++23 the headers of g++ 12 define type_info::operator==, which its static libstdc++ has too (GCC bug 110572).
+cpp_link_args = ['-static', '-Wl,--allow-multiple-definition']
 # A DLL would get a second copy of the static libuv, which the program's loop does not initialise.
 default_library = 'static'
 [host_machine]
