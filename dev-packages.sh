@@ -85,8 +85,8 @@ libz-mingw-w64-dev|file:/usr/x86_64-w64-mingw32/lib/libz.a|zlib for Windows
 lld|command:ld.lld|links for Windows
 '$source_needs
 wine_needs='
-wine|command:wine|runs programs for Windows
-wine64|file:/usr/lib/wine/wine64|those for x64
+mmdebstrap|command:mmdebstrap|extracts the Wine of Debian 13 into a folder
+bubblewrap|command:bwrap|runs that Wine
 '
 qemu_needs='
 qemu-user|command:qemu-aarch64|runs programs for arm64

@@ -52,6 +52,13 @@ def library_headers(folder, *names):
     return folder
 
 
+def install_foreign_node(folder: Path, platform: str, *other_packages: str) -> Path:
+    """Returns the folder with the program of Node for another system or processor."""
+    # Without --force, npm refuses such a package.
+    run("npm", "install", "--force", "--ignore-scripts", "--prefix", folder, f"node-{platform}@26", *other_packages)
+    return folder / "node_modules" / f"node-{platform}" / "bin"
+
+
 def install_tools():
     """Returns the programs zig and meson."""
     tools = WORK / "tools"

@@ -23,7 +23,7 @@ ADDON = BUILD / "node" / "norikv_node.node"
 APP = wine.HERE / "app"
 CODE_SIGNING = bytes.fromhex("300a06082b06010505070303")  # a list with that one purpose, as DER
 # The tests of these files start the command or a server.
-NEED_POSIX = {"command.test.mjs", "confirmation.test.mjs", "outage.test.mjs", "server.test.mjs"}
+NEED_POSIX = {"command.test.mjs", "confirmation.test.mjs", "lock.test.mjs", "outage.test.mjs", "server.test.mjs"}
 # The flags of `norikv serve` for the files that ask `support.cluster` for more than its default.
 CLUSTERS = {"client.test.mjs": (2, "--vectors"), "events.test.mjs": (2,)}
 # It goes on writing until a write has failed and a later one has succeeded.
