@@ -205,43 +205,47 @@ TEST_CASE("A write that waits for the lock gets the error of the lock's read") {
   CHECK(ended(Guest{cluster}.put(key_of(1), "value", {.precondition = at({0, 1})})) == "unauthenticated");
 }
 
+/// A watch of a key in shard 1, which has seen that the key is missing.
+class Watcher {
+ public:
+  explicit Watcher(Cluster& cluster) : cluster_(cluster), guest_(cluster) {
+    subscription_ = guest_->watch(key_of(1), {.interval = 20ms}).subscribe([this](const KeyEvent& event) {
+      if (event.has_new_state()) value_ = event.after ? event.after->value : "none";
+    });
+    REQUIRE(guest_.loop().run_until([this] { return value_ == "none" && is_free(cluster_); }));
+  }
+
+  /// Restarts the server, and returns whether the watch reads its key without the delay of a client that has no lock.
+  bool reads_at_once_after_restart() {
+    cluster_.stop(0);
+    // A real server is down for long enough that the client notices it before its next poll.
+    REQUIRE(guest_.loop().run_until([this] { return guest_->cluster()->nodes.front().health != NodeHealth::up; }));
+    cluster_.seed(key_of(1), "new");
+    REQUIRE(cluster_.restart(0));
+    return guest_.loop().run_until([this] { return value_ == "new"; }, 4s);  // That delay is at least 5 s.
+  }
+
+ private:
+  Cluster& cluster_;
+  Guest guest_;
+  std::string value_;
+  Subscription subscription_;
+};
+
 TEST_CASE("After a restart a watch opens its shard at once, unless its client can't take the lock") {
   Cluster cluster = start({.election = 5ms, .opening = 1ms});
-  Guest guest{cluster};
-  const std::string key = key_of(1);
-  std::string value;
-  const Subscription subscription = guest->watch(key, {.interval = 20ms}).subscribe([&](const KeyEvent& event) {
-    if (event.has_new_state()) value = event.after ? event.after->value : "none";
-  });
-  REQUIRE(guest.loop().run_until([&] { return value == "none" && is_free(cluster); }));
+  Watcher watcher{cluster};
   const bool is_denied = GENERATE(false, true);
   std::optional<testing::Fault> fault;
   if (is_denied)
     fault = cluster.reply_with(denial(), {.method = testing::Method::put, .key = std::string{util::lock_key}});
-  cluster.stop(0);
-  // A real server is down for long enough that the client notices it before its next poll.
-  REQUIRE(guest.loop().run_until([&] { return guest->cluster()->nodes.front().health != NodeHealth::up; }));
-  cluster.seed(key, "new");
-  REQUIRE(cluster.restart(0));
-  // The shortest delay of a client without the lock is 5 s.
-  CHECK(guest.loop().run_until([&] { return value == "new"; }, 4s) == !is_denied);
+  CHECK(watcher.reads_at_once_after_restart() == !is_denied);
 }
 
 TEST_CASE("After a restart a watch does not open its shard at once if a proxy denies every request for the lock") {
   Cluster cluster = start({.election = 5ms, .opening = 1ms});
   const testing::Fault fault = cluster.reply_with(denial(), {.key = std::string{util::lock_key}});
-  Guest guest{cluster};
-  const std::string key = key_of(1);
-  std::string value;
-  const Subscription subscription = guest->watch(key, {.interval = 20ms}).subscribe([&](const KeyEvent& event) {
-    if (event.has_new_state()) value = event.after ? event.after->value : "none";
-  });
-  REQUIRE(guest.loop().run_until([&] { return value == "none"; }));
-  cluster.stop(0);
-  REQUIRE(guest.loop().run_until([&] { return guest->cluster()->nodes.front().health != NodeHealth::up; }));
-  cluster.seed(key, "new");
-  REQUIRE(cluster.restart(0));
-  CHECK_FALSE(guest.loop().run_until([&] { return value == "new"; }, 4s));
+  CHECK_FALSE(Watcher{cluster}.reads_at_once_after_restart());
 }
 
 // With three keys or more, equal wrong samples could make an estimate of the offset certain.
