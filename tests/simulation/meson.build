@@ -42,7 +42,6 @@ simulation_tests = executable('simulation_tests', 'guarantees/linearizability_te
   'simulation_test.cpp', include_directories: tests_include, build_by_default: false, override_options: test_options,
   dependencies: [simulation_dep, catch_dep])
 test('simulation', nice, args: simulation_tests, timeout: 600, priority: 1)
-test('short simulation', simulation_tests, args: '[short]', suite: 'library', timeout: 120)
 
 # The same client with deliberate defects.
 mutants = executable('mutants', 'mutants.cpp', include_directories: tests_include, build_by_default: false,

@@ -88,18 +88,6 @@ TEST_CASE("Without their own keys such programs open shards twice and lose incre
   CHECK(violations["lost-increment"] >= 5);
 }
 
-// For `./dev test`. It is hidden, because the cases above cover its seeds.
-TEST_CASE("The first seeds of each scenario violate nothing", "[.][short]") {
-  const auto check = [](const Report& report, std::uint64_t seed, const char* option) {
-    if (!report.violation) return;
-    FAIL_CHECK(report.violation->describe() << "\n  replay: ./dev simulate --seed " << seed << option << " --trace");
-  };
-  for (std::uint64_t seed = 1; seed <= 200; ++seed) check(run_seed(seed), seed, " --session");
-  for (std::uint64_t seed = 1; seed <= 20; ++seed) check(run_flow_seed(seed), seed, " --flow");
-  check(run_service_seed(1), 1, " --service");
-  for (std::uint64_t seed = 1; seed <= 21; ++seed) check(run_shared_seed(seed), seed, " --shared");
-}
-
 TEST_CASE("A seed replays exactly") {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     INFO("seed " << seed);
