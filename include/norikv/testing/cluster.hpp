@@ -229,6 +229,7 @@ class Cluster {
     std::uint64_t unauthenticated = 0;  ///< Refused because of their token.
     std::uint64_t openings = 0;         ///< Openings of shards that were begun; 0 without `ClusterConfig::opening`.
     std::uint64_t overlapping_openings = 0;  ///< Begun while the node was already opening that shard.
+    std::uint64_t cancelled_openings = 0;  ///< Their request ended first, which can damage a shard of the real server.
   };
   [[nodiscard]] NORIKV_EXPORT Counters counters() const;
   /// Peak number of concurrent writes to one shard. A write counts from admission until its reply is due, even if the

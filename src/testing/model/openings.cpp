@@ -7,7 +7,7 @@
 namespace norikv::testing {
 
 std::optional<Opening> Openings::try_begin(NodeIndex node, std::string_view key, TimePoint now) {
-  if (takes_ == Duration{0}) return std::nullopt;
+  if (are_instant()) return std::nullopt;
   const std::uint32_t shard = shard_of(key, total_shards_);
   if (model_.is_open(node, shard)) return std::nullopt;
   ++begun_;
@@ -19,6 +19,11 @@ std::optional<Opening> Openings::try_begin(NodeIndex node, std::string_view key,
 
 void Openings::finish(const Opening& opening, TimePoint now) {
   model_.open(opening.node, opening.shard, now);
+  abort(opening);
+}
+
+void Openings::cancel(const Opening& opening) {
+  ++cancelled_;
   abort(opening);
 }
 

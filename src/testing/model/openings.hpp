@@ -19,7 +19,7 @@ struct Opening {
 };
 
 /// The openings that are under way. NoriKV 0.1.0 replays a shard's log inside each request that finds the shard closed,
-/// without a lock. Owned by whoever drives the model, which ends each opening with `finish` or `abort`.
+/// without a lock. Owned by whoever drives the model, which ends each opening with `finish`, `cancel` or `abort`.
 class Openings {
  public:
   Openings(const ClusterConfig& config, ClusterModel& model) noexcept
@@ -28,10 +28,15 @@ class Openings {
   /// None if a request for this key need not wait.
   [[nodiscard]] std::optional<Opening> try_begin(NodeIndex node, std::string_view key, TimePoint now);
   void finish(const Opening& opening, TimePoint now);
+  /// Its request has ended first. NoriKV 0.1.0 then drops the result of the replay, which can damage the shard.
+  void cancel(const Opening& opening);
+  /// Its node has stopped.
   void abort(const Opening& opening);
 
+  [[nodiscard]] bool are_instant() const noexcept { return takes_ == Duration{0}; }
   [[nodiscard]] std::uint64_t begun() const noexcept { return begun_; }
   [[nodiscard]] std::uint64_t overlapping() const noexcept { return overlapping_; }
+  [[nodiscard]] std::uint64_t cancelled() const noexcept { return cancelled_; }
 
  private:
   ClusterModel& model_;
@@ -40,6 +45,7 @@ class Openings {
   std::vector<Opening> under_way_;
   std::uint64_t begun_ = 0;
   std::uint64_t overlapping_ = 0;
+  std::uint64_t cancelled_ = 0;
 };
 
 }  // namespace norikv::testing

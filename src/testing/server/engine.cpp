@@ -67,7 +67,11 @@ class Engine::KeyRequest : public Request {
   using Request::Request;
 
   void abandon(Engine& engine) override {
-    if (opening_) engine.openings_.abort(*opening_);
+    if (!opening_) return;
+    if (engine.nodes_[node].running)
+      engine.openings_.cancel(*opening_);
+    else
+      engine.openings_.abort(*opening_);
   }
 
  protected:
@@ -346,6 +350,12 @@ void Engine::forget(RequestId id) {
   forgotten->abandon(*this);
 }
 
+void Engine::open_if_instant(NodeIndex node, std::string_view key) {
+  const std::lock_guard lock(mutex_);
+  if (openings_.are_instant() && nodes_[node].running && !nodes_[node].frozen)
+    model_->open(node, shard_of(key, total_shards_), now());
+}
+
 void Engine::stop(NodeIndex index) {
   RequestMap dropped;
   apply_event([&] {
@@ -478,6 +488,7 @@ Cluster::Counters Engine::counters() {
   counters.lost_writes = model_->lost_writes();
   counters.openings = openings_.begun();
   counters.overlapping_openings = openings_.overlapping();
+  counters.cancelled_openings = openings_.cancelled();
   for (const Node& node : nodes_) counters.connections += node.peers.size();
   return counters;
 }

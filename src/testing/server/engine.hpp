@@ -62,6 +62,8 @@ class Engine {
   using ViewSink = UniqueFunction<void(RequestId, const wire::View&)>;
   RequestId watch(NodeIndex node, Arrival arrival, ViewSink view, UniqueFunction<void()> ended);
   void sent(RequestId stream);
+  /// Opens the key's shard, unless that takes time.
+  void open_if_instant(NodeIndex node, std::string_view key);
   /// The client has abandoned the request. A write that has begun is not cancelled.
   void forget(RequestId request);
 

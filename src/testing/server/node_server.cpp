@@ -191,8 +191,10 @@ void NodeServer::take_request(std::shared_ptr<Exchange> call) {
                     treatment = std::move(treatment)]() mutable {
     this->carry_out(method, arrival, call, std::move(treatment));
   };
-  if (delay > Duration{0}) return parts_.timer.at(in(delay), std::move(carry_out));
-  carry_out();
+  if (delay <= Duration{0}) return carry_out();
+  // A client would otherwise take the delay for an opening, and wait for it when it closes.
+  if (*method == Method::get) parts_.engine.open_if_instant(node_, key);
+  parts_.timer.at(in(delay), std::move(carry_out));
 }
 
 void NodeServer::carry_out(Method method, Arrival arrival, const std::shared_ptr<Exchange>& call, Treatment treatment) {
