@@ -35,7 +35,8 @@ struct Service {
   void stop() {
     for (uv_signal_t* handle : {&interrupt, &terminate}) uv_close(reinterpret_cast<uv_handle_t*>(handle), nullptr);
     std::cout << "stopping with " << client.stats().operations << " jobs pending\n";
-    client.close({.grace = 5s}, [this] { std::cout << "closed, " << finished << " of 5 jobs were finished\n"; });
+    client.close({.grace = 5s, .await_openings = true},
+                 [this] { std::cout << "closed, " << finished << " of 5 jobs were finished\n"; });
     client.put("job:late", "refused", [](auto written) { std::cout << written.error().describe() << '\n'; });
   }
 };

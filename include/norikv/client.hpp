@@ -33,6 +33,7 @@ class Vectors;
 struct KeyEvent;
 struct WatchOptions;
 namespace detail {
+struct CommandAccess;
 struct QueueQueries;
 }  // namespace detail
 
@@ -104,9 +105,10 @@ class Client {
   static NORIKV_EXPORT void connect(uv_loop_s* loop, ClientOptions options, ConnectCallback callback);
 
   /// Finds the server's number of shards: reads a few keys, and sees which shards the topology views list afterwards.
-  /// That takes a few seconds, and can create shards (256 MiB of disk each with NoriKV 0.1.0): all of them if there are
-  /// at most 32, and otherwise a few. Each address must lead to one node, not to a balancer over several. It can
-  /// write the lock for opening shards, in which it records the number.
+  /// That takes a few seconds, and can create shards (256 MiB of disk each with NoriKV 0.1.0): up to all of them if
+  /// there are at most 32, and otherwise a few. Each address must lead to one node, not to a balancer over several. It
+  /// can write the lock for opening shards, in which it records the number. Like `close`, it waits for the shards that
+  /// it has begun to open, even beyond its timeout.
   ///
   /// [loop thread, or while the loop does not run] The search keeps the loop alive, with handles that the application
   /// must not close. The callback runs after they are released; inside this call only if `loop` is null. The log and
@@ -121,10 +123,10 @@ class Client {
 
   NORIKV_EXPORT Client(Client&&) noexcept;
   NORIKV_EXPORT Client& operator=(Client&&) noexcept;
-  /// Closes with no grace period, unless `close` was called: that close keeps its grace period. On a borrowed loop it
-  /// returns at once; run the loop until `uv_run` returns 0, or pending callbacks never run. With an owned loop it
-  /// waits for the close and joins the loop's thread, or detaches that thread when called on it. If no operation is
-  /// pending, that close includes a turn with the lock for openings (docs/server.md#opening-of-shards).
+  /// Closes with no grace period but with `await_openings`, unless `close` was called: that close keeps its options. On
+  /// a borrowed loop it returns at once; run the loop until `uv_run` returns 0, or pending callbacks never run. With an
+  /// owned loop it waits for the close and joins the loop's thread, or detaches that thread when called on it. If no
+  /// operation is pending, that close includes a turn with the lock for openings (docs/server.md#opening-of-shards).
   NORIKV_EXPORT ~Client();
 
   /// Stores `value` under `key`. Both are copied before the call returns and may hold any bytes. The callback receives
@@ -308,6 +310,7 @@ class Client {
   /// Closes the client. New operations are rejected. Pending ones have `grace` to finish, by default the client's
   /// timeout, and then fail with `closed`. As soon as none is left, every handle, connection and stream is released.
   /// Before that, a client finishes its turn with the lock for opening shards within `grace`, and releases the lock.
+  /// It also waits for the shards that the server is opening for it, for up to a minute: see `CloseOptions`.
   /// After the callback the library no longer touches the loop or its memory. May be called repeatedly: each callback
   /// runs once, and the shortest grace period applies (capped at `max_duration`). Do not resubmit from a callback that
   /// received `closed`: that would loop forever.
@@ -319,12 +322,18 @@ class Client {
 
  private:
   friend class detail::ShardFinder;
-  friend struct detail::QueueQueries;  // defined by the add-on for Node, which has a queue of its own
+  friend struct detail::QueueQueries;   // defined by the add-on for Node, which has a queue of its own
+  friend struct detail::CommandAccess;  // defined by the command `norikv`
   struct Impl;
   explicit Client(std::unique_ptr<Impl> impl) noexcept;
   [[nodiscard]] std::shared_ptr<detail::ClientCore> core() const;
   NORIKV_EXPORT void ask_fail_fast(UniqueFunction<void(Result<void>, Duration)> callback);
   NORIKV_EXPORT void name_slow_loop(Error& error, std::string_view key) const;
+  NORIKV_EXPORT void expect_program_to_stay();
+  /// `find_total_shards` with this client, which must have no number and no prefix. End the scope before a close.
+  NORIKV_EXPORT void count_shards(const ConnectOptions& how, ShardCountCallback callback);
+  NORIKV_EXPORT void close_after_turn(Task callback);
+  NORIKV_EXPORT void ask_awaits_openings(UniqueFunction<void(bool)> callback);
   std::unique_ptr<Impl> impl_;
 };
 

@@ -226,8 +226,8 @@ enum class WarningKind : std::uint8_t {
   /// The client can't check `ClientOptions::total_shards`, because topology streams are refused or silent, or reads
   /// are refused. Reported once.
   shard_count_unchecked,
-  /// The client can't take the lock with which clients avoid opening a shard twice, because it lacks the permission,
-  /// shard 0 fails, or no topology messages come. It may open shards all the same. Reported once.
+  /// The client may have opened a shard without the lock with which clients avoid opening one twice: it lacks the
+  /// permission, shard 0 fails, or no topology messages come. Reported once for each such period.
   opening_without_lock,
 };
 

@@ -333,8 +333,11 @@ struct ConnectOptions {
 
 struct CloseOptions {
   /// Time that pending operations get to finish. Unset = `ClientOptions::timeout`; 0 = they fail with `closed`
-  /// immediately.
+  /// immediately. If it is set, it also limits the wait for shards that the server is opening for this client. To cut
+  /// that wait short can damage those shards (docs/server.md#opening-of-shards).
   std::optional<Duration> grace{};
+  /// Whether the client waits for those shards even beyond a `grace` that is set.
+  bool await_openings = false;
 };
 
 namespace detail {

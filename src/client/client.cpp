@@ -39,11 +39,11 @@ struct Client::Impl {
     // The shortest grace period applies, so the longest one leaves an earlier close as it is. The call is still needed
     // if the application has closed the client's handles since then.
     if (close_was_called)
-      core->close(max_duration, {});
+      core->close({.grace = max_duration}, {});
     else if (thread != nullptr)
-      core->close_after_turn();
+      core->close_after_turn({});
     else
-      core->close(Duration{0}, {});
+      core->close({.grace = Duration{0}, .await_openings = true}, {});
     if (thread != nullptr) thread->join();  // callbacks may still use the core, so destroy it after the join
   }
 };
@@ -71,7 +71,7 @@ Result<Client> Client::create(ClientOptions options) {
   if (!core) return tl::make_unexpected(std::move(core.error()));
   error = thread->start(*core);
   if (error != 0) {
-    (*core)->close(Duration{0}, {});  // completed by ~LoopThread
+    (*core)->close({.grace = Duration{0}}, {});  // completed by ~LoopThread
     return tl::make_unexpected(util::make_error(
         ErrorCode::unavailable,
         "can't start a thread: " + loop::error_text(error) + " (check ulimit -u and the container's process limit)"));
@@ -165,6 +165,14 @@ void Client::ask_fail_fast(UniqueFunction<void(Result<void>, Duration)> callback
   impl_->core->ask_fail_fast(std::move(callback));
 }
 
+void Client::expect_program_to_stay() { impl_->core->expect_program_to_stay(); }
+
+void Client::close_after_turn(Task callback) { impl_->core->close_after_turn(std::move(callback)); }
+
+void Client::ask_awaits_openings(UniqueFunction<void(bool)> callback) {
+  impl_->core->ask_awaits_openings(std::move(callback));
+}
+
 void Client::name_slow_loop(Error& error, std::string_view key) const { impl_->core->name_slow_loop(error, key); }
 
 std::shared_ptr<const ClusterView> Client::cluster() const {
@@ -220,7 +228,7 @@ void Client::drain(Task callback) { drain({}, std::move(callback)); }
 void Client::close(CloseOptions options, Task callback) {
   if (impl_ != nullptr) {
     impl_->close_was_called = true;
-    return impl_->core->close(options.grace, std::move(callback));
+    return impl_->core->close(options, std::move(callback));
   }
   if (callback) callback();
 }

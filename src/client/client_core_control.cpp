@@ -82,20 +82,36 @@ Result<void> ClientCore::set_nodes(std::vector<std::string> nodes) {
   return {};
 }
 
-void ClientCore::close(std::optional<Duration> grace, Task callback) {
-  const Duration period = std::clamp(grace.value_or(options_.timeout), Duration{0}, max_duration);
-  enter([this, period, callback = std::move(callback)](Context context) mutable {
+void ClientCore::close(CloseOptions options, Task callback) {
+  const Duration period = std::clamp(options.grace.value_or(options_.timeout), Duration{0}, max_duration);
+  const auto openings =
+      options.grace && !options.await_openings ? core::LateOpenings::cancel : core::LateOpenings::await;
+  enter([this, period, openings, callback = std::move(callback)](Context context) mutable {
     if (context == Context::after_close) return run_after_close(callback);
     shutdown_.add_callback(std::move(callback));
-    begin_close(period);
+    begin_close(period, openings);
   });
 }
 
 /// Short programs would otherwise never record the number of shards, and each of them would need the lock.
-void ClientCore::close_after_turn() {
-  enter([this](Context context) {
+void ClientCore::close_after_turn(Task callback) {
+  enter([this, callback = std::move(callback)](Context context) mutable {
     constexpr Duration longest_turn = std::chrono::seconds{5};
-    if (context != Context::after_close) begin_close(session_.has_work_of_user() ? Duration{0} : longest_turn);
+    if (context == Context::after_close) return run_after_close(callback);
+    shutdown_.add_callback(std::move(callback));
+    begin_close(session_.has_work_of_user() ? Duration{0} : longest_turn, core::LateOpenings::await);
+  });
+}
+
+void ClientCore::ask_awaits_openings(UniqueFunction<void(bool)> callback) {
+  enter([this, callback = std::move(callback)](Context context) mutable {
+    callback(context == Context::on_loop && session_.awaits_openings());
+  });
+}
+
+void ClientCore::expect_program_to_stay() {
+  enter([this](Context context) {
+    if (context == Context::on_loop) session_.expect_program_to_stay();
   });
 }
 

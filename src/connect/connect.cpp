@@ -36,11 +36,38 @@ tl::unexpected<Error> not_counted(ErrorCode code, const std::string& why, ErrorC
 
 namespace detail {
 
-/// Waits until a temporary client has found out how many shards the server has. Owns itself until the client and
-/// its timer are closed, and calls back only then. [loop thread]
+/// Waits until a client has found out how many shards the server has. Owns itself until its timer and a temporary
+/// client are closed, and calls back only then. [loop thread]
 class ShardFinder {
  public:
+  /// With a temporary client.
   static void start(uv_loop_s* loop, ClientOptions options, const ConnectOptions& how, ShardCountCallback callback) {
+    ShardFinder& finder = create(loop, options, how, std::move(callback));
+    if (std::optional<Error> wrong = finder.check(options))
+      return finder.finish(tl::make_unexpected(std::move(*wrong)));
+    options.total_shards.reset();
+    options.pin_shards = false;
+    options.key_prefix.clear();
+    options.log = {};
+    options.observer = nullptr;
+    Result<Client> made = Client::create(loop, std::move(options));
+    if (!made) return finder.finish(tl::make_unexpected(std::move(made.error())));
+    finder.count_with(finder.temporary_.emplace(std::move(*made)));
+  }
+
+  static void start(Client& client, const ConnectOptions& how, ShardCountCallback callback) {
+    const ClientOptions& options = client.core()->options();
+    ShardFinder& finder = create(client.core()->raw_loop(), options, how, std::move(callback));
+    if (std::optional<Error> wrong = finder.check(options))
+      return finder.finish(tl::make_unexpected(std::move(*wrong)));
+    finder.count_with(client);
+  }
+
+ private:
+  using Timer = util::OwnedHandle<uv_timer_t, ShardFinder>;
+
+  static ShardFinder& create(uv_loop_s* loop, const ClientOptions& options, const ConnectOptions& how,
+                             ShardCountCallback callback) {
     const auto finder = std::make_shared<ShardFinder>();
     finder->self_ = finder;
     finder->scope_ = how.scope.state_;
@@ -49,31 +76,20 @@ class ShardFinder {
     finder->timeout_ = std::min(how.timeout, max_duration);
     finder->answer_timeout_ = std::min(options.timeout, finder->timeout_);
     uv_timer_init(loop, &finder->timer_);
-    finder->open(loop, std::move(options));
+    return *finder;
   }
 
- private:
-  using Timer = util::OwnedHandle<uv_timer_t, ShardFinder>;
+  [[nodiscard]] std::optional<Error> check(const ClientOptions& options) const {
+    if (timeout_ <= Duration{0}) return util::invalid_option("ConnectOptions::timeout", "must be positive");
+    if (!options.connection.watch_topology) return util::invalid_option("ConnectionOptions::watch_topology", "is off");
+    return std::nullopt;
+  }
 
-  void open(uv_loop_s* loop, ClientOptions options) {
-    if (timeout_ <= Duration{0})
-      return finish(tl::make_unexpected(util::invalid_option("ConnectOptions::timeout", "must be positive")));
-    if (!options.connection.watch_topology)
-      return finish(tl::make_unexpected(util::invalid_option("ConnectionOptions::watch_topology", "is off")));
-    options.total_shards.reset();
-    options.pin_shards = false;
-    options.key_prefix.clear();
-    options.log = {};
-    options.observer = nullptr;
-    Result<Client> made = Client::create(loop, std::move(options));
-    if (!made) return finish(tl::make_unexpected(std::move(made.error())));
-    client_ = std::move(*made);
-    client_->core()->count_shards();
-    streams_ = client_->connections().subscribe([this](const ConnectionEvent& event) {
+  void count_with(Client& client) {
+    client_ = &client;
+    client.core()->count_shards();
+    streams_ = client.connections().subscribe([this](const ConnectionEvent& event) {
       if (!event.detail.empty()) stream_error_ = "; " + event.node + ": " + event.detail;
-    });
-    warnings_ = client_->warnings().subscribe([this](const WarningEvent& event) {
-      if (event.kind == WarningKind::opening_without_lock) lacks_lock_ = true;
     });
     await_node();
     const auto on_timer = [](uv_timer_t* timer) { Timer::from(timer).owner->poll(); };
@@ -84,23 +100,25 @@ class ShardFinder {
   void await_node() {
     const Duration left = std::max(started_ + timeout_ - TimePoint::clock::now(), Duration{1});
     const bool is_last = left <= answer_timeout_;
-    client_->wait_ready({.timeout = std::min(left, answer_timeout_)}, [this, is_last](Result<void> ready) {
-      if (ready) {
-        ready_at_ = TimePoint::clock::now();
-        return test_reads();
-      }
-      if (ready.error().code == ErrorCode::deadline_exceeded && !is_last && !result_) return await_node();
-      const bool refused = ready.error().code == ErrorCode::unauthenticated;
-      finish(not_counted(refused ? ErrorCode::unauthenticated : ErrorCode::unavailable, ready.error().message,
-                         ready.error().cause));
-    });
+    client_->wait_ready({.timeout = std::min(left, answer_timeout_)},
+                        [this, self = self_, is_last](Result<void> ready) {
+                          if (result_) return;
+                          if (ready) {
+                            ready_at_ = TimePoint::clock::now();
+                            return test_reads();
+                          }
+                          if (ready.error().code == ErrorCode::deadline_exceeded && !is_last) return await_node();
+                          const bool refused = ready.error().code == ErrorCode::unauthenticated;
+                          finish(not_counted(refused ? ErrorCode::unauthenticated : ErrorCode::unavailable,
+                                             ready.error().message, ready.error().cause));
+                        });
   }
 
   /// The search repeats a failed read without a word, so this read reports a failure that no repetition would cure. It
   /// has little time, because in a cluster without leaders the reads of the search wait for it.
   void test_reads() {
     client_->get(core::key_of_shard_0, {.timeout = std::chrono::seconds{1}},
-                 [this](Result<std::optional<Entry>> found) {
+                 [this, self = self_](Result<std::optional<Entry>> found) {
                    if (found || found.error().advice() != Advice::do_not_retry) return;
                    finish(not_counted(found.error().code,
                                       "a read at " + found.error().node + " failed: " + found.error().message,
@@ -123,7 +141,7 @@ class ShardFinder {
     if (!highest && (is_out_of_time || now - *ready_at_ >= answer_timeout_))
       return finish(
           not_counted(ErrorCode::unavailable, "no node has sent a topology view with shards" + stream_error_));
-    if (is_out_of_time && lacks_lock_) {
+    if (is_out_of_time && client_->core()->lacks_lock()) {
       return finish(not_counted(
           ErrorCode::deadline_exceeded,
           "out of time after " + util::to_text(timeout_) +
@@ -145,7 +163,7 @@ class ShardFinder {
     uv_timer_stop(&timer_);
     // A number that has been found is recorded for other programs, which takes up to three writes.
     const Duration grace = *result_ ? std::chrono::seconds{2} : Duration{0};
-    if (client_) return client_->close({.grace = grace}, [this] { close_timer(); });
+    if (temporary_) return temporary_->close({.grace = grace, .await_openings = true}, [this] { close_timer(); });
     close_timer();
   }
 
@@ -156,7 +174,8 @@ class ShardFinder {
 
   void call_back() noexcept {
     const std::shared_ptr<ShardFinder> self = std::move(self_);
-    client_.reset();
+    streams_ = {};
+    temporary_.reset();
     const auto run = [this] {
       if (ShardCountCallback callback = std::exchange(callback_, {})) callback(std::move(*result_));
     };
@@ -172,10 +191,9 @@ class ShardFinder {
   Duration timeout_{};
   Duration answer_timeout_{};
   Timer timer_{*this};
-  std::optional<Client> client_;
+  std::optional<Client> temporary_;
+  Client* client_ = nullptr;
   Subscription streams_;
-  Subscription warnings_;
-  bool lacks_lock_ = false;
   std::string stream_error_;
   std::optional<TimePoint> ready_at_;
   std::optional<Result<std::uint32_t>> result_;
@@ -200,6 +218,12 @@ Result<std::uint32_t> Client::find_total_shards(ClientOptions options, const Con
   uv_run(&loop, UV_RUN_DEFAULT);
   uv_loop_close(&loop);
   return result;
+}
+
+void Client::count_shards(const ConnectOptions& how, ShardCountCallback callback) {
+  post([this, how, callback = std::move(callback)]() mutable {
+    detail::ShardFinder::start(*this, how, std::move(callback));
+  });
 }
 
 void Client::connect(uv_loop_s* loop, ClientOptions options, const ConnectOptions& how, ConnectCallback callback) {

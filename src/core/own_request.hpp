@@ -39,6 +39,7 @@ struct OwnAnswer {
     rejected,   ///< Another refusal that a repetition would not cure. It may apply to all keys, as for a wrong token.
     refused,    ///< The shard has failed it.
     unreached,  ///< It has failed on its way, or there was no answer. A write may have been applied.
+    unsent,     ///< There was no connection, or no current token. That says nothing about the key.
   };
   Status status = Status::unreached;
   std::optional<Entry> entry{};  ///< Of a read.

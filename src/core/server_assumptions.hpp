@@ -104,8 +104,8 @@ inline constexpr std::uint32_t losses_beyond_doubt = 2 * losses_of_a_dropping_sh
 /// A node that answered less than this ago is still the same process: it listens about 0.6 s after its start.
 inline constexpr Duration shortest_restart = std::chrono::milliseconds{500};
 
-/// The server opens shard 0 before it listens. It opens every other shard inside the first request for it, and starts
-/// over if that is cancelled.
+/// The server opens shard 0 before it listens. It opens every other shard inside the first request for it. If that is
+/// cancelled, the replay of the shard's log runs on and is then dropped, which can damage the shard.
 [[nodiscard]] constexpr bool opens_on_request(std::uint32_t shard) { return shard != 0; }
 
 /// How long that request is left running. Measured: 3 s after 50,000 small writes, and after SIGKILL about 0.7 s of CPU

@@ -72,9 +72,8 @@ void Session::run(TimePoint now) {
       advance(*op, now);
     } else if (const std::optional<OpId> admitted = openings_.take_admitted()) {
       resume_opening_waiter(*admitted);
-    } else if (!run_own_requests(now)) {
-      if (!is_grace_needless()) break;
-      end_grace(now);
+    } else if (!run_own_requests(now) && !try_continue_close(now)) {
+      break;
     }
   }
   if (operations_.size() == 0) confirmer_.stop_checking_loop();
@@ -169,8 +168,9 @@ void Session::launch(Operation& op, std::size_t node, AttemptReason reason, Time
   const bool reads_lock = router_.needs_lock(op, node, now);
   if (reads_lock) read_lock_instead(call, record);
   record.opens = !closed.empty() && !reads_lock;
-  if (record.runs_on())
-    call.deadline = call.latest = now + std::max(server::longest_opening, env_.options.retry.attempt_timeout);
+  record.lacks_lock =
+      record.opens && locks_.is_unavailable(node) && !shard_knowledge().finds_open(node, request.shard, request.key);
+  if (record.runs_on()) call.deadline = call.latest = now + openings_.time_limit();
   if (tokens_.enabled()) attach_token(*tokens_.use(now), call, record);  // not null: callers have checked `may_send`
   record.bytes = call.payload->size();
   record.deadline = call.deadline;

@@ -44,6 +44,9 @@ struct LoopFacts {
   WritePipeline::ExcludedTime time_in_repeated_turns{};
 };
 
+/// What a close does with the requests that are still opening shards when its grace period is over.
+enum class LateOpenings : bool { cancel, await };
+
 /// The client's state machine: no clock, no thread, no socket. An input changes state and appends to two lists, actions
 /// and deliveries, which the driver (`ClientCore`, or a test) executes after the input has returned. [one thread]
 ///
@@ -66,6 +69,8 @@ class Session {
   void set_nodes(const std::vector<std::string>& addresses, TimePoint now);
   /// See `ShardKnowledge::start_counting`.
   void count_shards() { topology_.shard_knowledge().start_counting(); }
+  /// The program will wait for the close, so its turns may open shards that it has not asked for.
+  void expect_program_to_stay() { locks_.expect_program_to_stay(); }
   /// The TLS settings have changed, which may end the outages.
   void on_new_tls_settings(TimePoint now) { outages_.on_new_tls_settings(now); }
   /// Moves the topology streams to new connections, after the TLS settings have changed.
@@ -95,8 +100,8 @@ class Session {
   void advance_to(TimePoint now);
   /// Takes the place of `advance_to` in a turn in which the timers must wait.
   void on_turn_without_timers(TimePoint now) { outages_.on_turn(now); }
-  /// Rejects new operations, and fails pending ones after `grace`. A second call can only shorten the grace period.
-  void close(Duration grace, TimePoint now);
+  /// Rejects new operations, and fails pending ones after `grace`. A second call can only shorten the close.
+  void close(Duration grace, TimePoint now, LateOpenings late_openings = LateOpenings::cancel);
 
   // Flow control (session_stalls.cpp). Unless the driver starts the stall clock, it never stops.
   [[nodiscard]] Capacity& capacity() { return capacity_; }
@@ -156,7 +161,11 @@ class Session {
   [[nodiscard]] bool has_operations() const { return operations_.size() > 0; }
   /// Whether the client takes the lock before it opens a shard.
   [[nodiscard]] bool locks_openings() const { return locks_.protect_openings(); }
-  /// Whether any callback is outstanding, or one of the client's own keys has to be restored.
+  /// Whether it would like to, but can't.
+  [[nodiscard]] bool lacks_lock() const;
+  /// Whether a request may be opening a shard on a node that is alive. The program should not end then.
+  [[nodiscard]] bool awaits_openings() const { return awaits_openings_; }
+  /// Whether any callback is outstanding, it `awaits_openings`, or one of the client's own keys has to be restored.
   [[nodiscard]] bool busy() const;
   /// Whether an operation or a bulk call is pending.
   [[nodiscard]] bool has_work_of_user() const { return !operations_.has_only_background_reads(); }
@@ -216,10 +225,12 @@ class Session {
     return closing_.begun && !closing_.has_grace_ended && !has_work_of_user() && !locks_.is_finishing();
   }
   [[nodiscard]] bool has_ended_operations() const {
-    return closing_.has_grace_ended && operations_.idle() && readiness_.empty();
+    return closing_.has_ended_streams && operations_.idle() && readiness_.empty();
   }
   void schedule_end_of_grace(TimePoint at);
   void end_grace(TimePoint now);
+  [[nodiscard]] TimePoint end_of_wait_for_openings() const;
+  [[nodiscard]] bool try_continue_close(TimePoint now);
 
   // session_requests.cpp: what happens beside a request that is slow
   void schedule_second(Operation& op, TimePoint now);
@@ -277,7 +288,8 @@ class Session {
   void continue_after_lock_read(Operation& op, const CallRecord& call, TimePoint now);
   void on_lock_answer(std::size_t index, OpeningLocks::Node& node, const OwnAnswer& answer, TimePoint now);
   void learn_from_lock(std::size_t index, const OpeningLocks::Node& node, TimePoint now);
-  void on_lock_problem(std::size_t node, OpeningLock::Access access, TimePoint now);
+  void warn_of_opening_without_lock(std::size_t index);
+  void end_polls_that_need_lock(std::size_t node, TimePoint now);
   void resume_lock_waiters(OpeningLocks::Node& node);
   [[nodiscard]] bool try_resume_lock_waiter(std::size_t index, OpeningLocks::Node& node, TimePoint now);
   void leave_read_for_turn(const Operation& op, TimePoint now);
@@ -371,6 +383,8 @@ class Session {
     bool has_grace_ended = false;
     TimePoint grace_ends = TimePoint::max();
     TimerId timer;
+    TimePoint cancels_openings_at = TimePoint::max();
+    bool has_ended_streams = false;
     bool has_ended_own_work = false;  // it is done, or has run out of time
     TimerId own_work_timer;
   };
@@ -403,7 +417,7 @@ class Session {
   std::vector<DelayedWrite> delayed_writes_;
   std::optional<TimePoint> own_requests_due_;  // when that timer fires
   std::vector<OpId> reads_for_turn_;           // see `leave_read_for_turn`; some may have ended
-  bool has_warned_of_lock_ = false;
+  bool awaits_openings_ = false;
   std::uint64_t own_reads_ = 0;                             // so far
   OpId search_read_{};                                      // the latest read of the search for the number of shards
   std::uint32_t total_shards_ = shard_knowledge().total();  // under which the operations have their shards

@@ -1,3 +1,5 @@
+#include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "core/session.hpp"
@@ -31,6 +33,7 @@ Session::Session(const ClientOptions& options, std::uint64_t seed, LoopFacts loo
 
 void Session::start(TimePoint now) {
   streams_.start(now);
+  locks_.start(now);
   run(now);
 }
 
@@ -119,18 +122,18 @@ void Session::on_timer(const TimerToken& token, TimePoint now) {
   }
 }
 
-void Session::close(Duration grace, TimePoint now) {
+void Session::close(Duration grace, TimePoint now, LateOpenings late_openings) {
   const TimePoint ends = now + grace;
-  if (!std::exchange(closing_.begun, true)) {
-    readiness_.fail_all(ErrorCode::closed, "the client was closed");
-  } else if (ends >= closing_.grace_ends) {
-    return;  // the earliest end applies
+  if (!std::exchange(closing_.begun, true)) readiness_.fail_all(ErrorCode::closed, "the client was closed");
+  if (late_openings == LateOpenings::cancel)
+    closing_.cancels_openings_at = std::min(closing_.cancels_openings_at, ends);
+  if (ends < closing_.grace_ends) {
+    closing_.grace_ends = ends;
+    if (grace <= Duration{0})
+      end_grace(now);
+    else
+      schedule_end_of_grace(ends);
   }
-  closing_.grace_ends = ends;
-  if (grace <= Duration{0})
-    end_grace(now);
-  else
-    schedule_end_of_grace(ends);
   run(now);
 }
 
@@ -144,15 +147,34 @@ void Session::schedule_end_of_grace(TimePoint at) {
   if (!closing_.has_grace_ended) closing_.timer = env_.timers.schedule(at, {TimerKind::close_grace, 0});
 }
 
-/// The streams and the search for the number of shards go on until here, because writes and turns need them.
 void Session::end_grace(TimePoint now) {
   env_.timers.cancel(closing_.timer);
-  if (!std::exchange(closing_.has_grace_ended, true)) {
-    streams_.close();
-    lockouts_.close();
-    topology_.close();
-  }
+  closing_.has_grace_ended = true;
   for (const OpId id : operations_.ids()) fail(id, ErrorCode::closed, "the client was closed", now);
+}
+
+/// A cancelled opening can damage its shard, so a program waits for its openings while views show that their node is
+/// alive. Each also has its own time limit.
+TimePoint Session::end_of_wait_for_openings() const {
+  TimePoint end{};
+  for (std::size_t node = 0; node < cluster_state().index_count(); ++node) {
+    const std::optional<TimePoint> view = openings_.count(node) > 0 ? streams_.last_view(node) : std::nullopt;
+    if (view) end = std::max(end, *view + 2 * env_.options.connection.silence);
+  }
+  return std::min(end, closing_.cancels_openings_at);
+}
+
+/// The streams go on until the end, because writes, turns and the wait for openings need their views.
+bool Session::try_continue_close(TimePoint now) {
+  if (is_grace_needless()) {
+    end_grace(now);
+    return true;
+  }
+  if (!closing_.has_grace_ended || awaits_openings_ || std::exchange(closing_.has_ended_streams, true)) return false;
+  streams_.close();
+  lockouts_.close();
+  topology_.close();
+  return true;
 }
 
 // --- outputs ---
@@ -170,9 +192,14 @@ std::optional<OpId> Session::oldest_operation(std::uint32_t shard) {
   return oldest;
 }
 
+bool Session::lacks_lock() const {
+  return std::ranges::any_of(std::views::iota(0UZ, cluster_state().index_count()),
+                             [this](std::size_t node) { return locks_.is_unavailable(node); });
+}
+
 bool Session::busy() const {
   if (!operations_.has_only_background_reads() || !readiness_.empty() || !env_.out.deliveries.empty()) return true;
-  return !closing_.has_ended_own_work && (locks_.is_finishing() || offsets_.is_busy());
+  return !closing_.has_ended_own_work && (awaits_openings_ || locks_.is_finishing() || offsets_.is_busy());
 }
 
 Session::Held Session::held() const {

@@ -17,6 +17,7 @@ namespace {
 OwnAnswer answer_of(const CallRecord& call, const Reply& reply) {
   using Status = OwnAnswer::Status;
   if (reply.status != 0) {
+    if (reply.sent == Sent::not_sent) return {Status::unsent};
     const Verdict verdict = classify(reply, call.method);
     if (verdict.failure == Failure::missing) return {Status::ok};
     // A proxy that permits only certain keys may also call the key invalid.
@@ -36,7 +37,9 @@ OwnAnswer answer_of(const CallRecord& call, const Reply& reply) {
 
 /// Returns whether there is more to do for `run`.
 bool Session::run_own_requests(TimePoint now) {
-  std::optional<TimePoint> wake;
+  const TimePoint awaited_until = openings_.empty() ? now : end_of_wait_for_openings();
+  awaits_openings_ = now < awaited_until;
+  std::optional<TimePoint> wake = awaits_openings_ ? std::optional{awaited_until} : std::nullopt;
   if (!closing_.has_ended_own_work) {
     for (auto& [index, node] : locks_.nodes()) {
       if (run_lock(index, node, wake, now)) return true;
@@ -67,7 +70,7 @@ CallId Session::send_own(std::size_t node, const OwnRequest& request, CallRecord
   Openings::Shards closed;
   if (own == CallRecord::Own::turn) closed = shard_knowledge().may_open(node, record.shard, key);
   record.opens = !closed.empty();
-  call.deadline = call.latest = now + (record.opens ? server::longest_opening : request.timeout);
+  call.deadline = call.latest = now + (record.opens ? openings_.time_limit() : request.timeout);
   record.own = own;
   record.key = key;
   record.has_level_text = true;
@@ -124,12 +127,13 @@ void Session::on_lock_reply(Operation* op, const CallRecord& call, Reply& reply,
   // The refusal of an earlier token says nothing about the lock, and the waiting operations would carry the new one.
   const bool is_outdated =
       (answer.status == Status::rejected || answer.status == Status::denied) && tokens_.is_replaced(call.token);
-  if (is_outdated) answer.status = Status::unreached;
+  if (is_outdated) answer.status = Status::unsent;
   const std::optional<OpId> id = op != nullptr ? std::optional{op->id()} : std::nullopt;
   // While views arrive, a failure of the lock says nothing about the operation's own key.
   const bool is_silent = reply.status == grpc_status::deadline_exceeded;
-  const bool fails_operation = id && answer.status == Status::unreached && !is_outdated && !call.cancelled &&
-                               (is_silent || !shard_knowledge().has_view(call.node));
+  const bool is_unreachable =
+      answer.status == Status::unreached && (is_silent || !shard_knowledge().has_view(call.node));
+  const bool fails_operation = id && !call.cancelled && (is_unreachable || reply.sent == Sent::not_sent);
   // An error page for a write or a rejected read is no sign of a restart, because the proxy may refuse only those.
   const bool may_be_refusal = is_outdated || answer.status == Status::rejected ||
                               (answer.status == Status::unreached && call.method != wire::Method::get);
@@ -147,7 +151,8 @@ void Session::on_lock_reply(Operation* op, const CallRecord& call, Reply& reply,
 /// Whether the client must still release the lock, or remove a key.
 bool Session::has_own_work() const { return !closing_.has_ended_own_work && (locks_.is_busy() || offsets_.is_busy()); }
 
-/// After the last operation of a close. Openings are cancelled, which lets the lock go.
+/// After the last operation of a close. The openings that are not awaited any more are cancelled, which lets the lock
+/// go.
 void Session::finish_own_work(TimePoint now) {
   // A write in flight, its read-back, the last write and its read-back, at a distance too.
   constexpr Duration longest_time = std::chrono::seconds{1};

@@ -33,7 +33,10 @@ void Session::poll_token_cache(TimePoint now) {
 
 void Session::on_token(AskId id, tl::expected<Token, std::string> answer, TimePoint now) {
   const TokenCache::Step step = tokens_.on_answer(id, std::move(answer), now, env_.random.unit());
-  if (step == TokenCache::Step::renewed) resume_token_waiters(now);
+  if (step == TokenCache::Step::renewed) {
+    for (auto& [index, node] : locks_.nodes()) node.lock.forget_failed_reads();
+    resume_token_waiters(now);
+  }
   if (step == TokenCache::Step::failed) fail_token_waiters(now);
   run(now);
 }

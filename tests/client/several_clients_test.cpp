@@ -74,16 +74,61 @@ TEST_CASE("Of short programs that never call close, only the first one writes th
   CHECK(lock_of(cluster) == recorded);
 }
 
-TEST_CASE("A client that is destroyed during an opening releases the lock") {
-  const Cluster cluster = start({.opening = 1h});
-  CHECK(ended(client_of(cluster).get(key_of(1), {.timeout = 2s})) == "deadline_exceeded");
+TEST_CASE("A program waits for its opening however it ends, and then releases the lock") {
+  const Cluster cluster = start({.view_interval = 100ms, .opening = 2s});
+  const std::string_view end = GENERATE("own thread", "close", "destructor", "end of the loop");
+  CAPTURE(end);
+  if (end == "own thread") {
+    CHECK(ended(client_of(cluster).get(key_of(1), {.timeout = 1s})) == "deadline_exceeded");
+  } else {
+    testing::LoopRunner runner;
+    std::optional client{Client::from_url(runner.loop(), cluster.plain_url()).value()};
+    client->get(key_of(1), {.timeout = 1s}, [&](const auto& read) {
+      CHECK(ended(read) == "deadline_exceeded");
+      if (end == "close") client->close();
+      if (end == "destructor") client.reset();
+    });
+    REQUIRE(runner.run_until_idle());
+    CHECK(is_free(cluster));
+  }
+  CHECK(cluster.counters().openings == 1);
+  CHECK(cluster.counters().cancelled_openings == 0);
   CHECK(is_free(cluster));
 }
 
-TEST_CASE("The first program opens all shards and records their number before its close ends, whatever the lock had") {
+TEST_CASE("A grace period cancels an opening, and the client releases the lock") {
+  const Cluster cluster = start({.opening = 1h});
+  Guest guest{cluster};
+  CHECK(ended(guest.get(key_of(1), {.timeout = 2s})) == "deadline_exceeded");
+  REQUIRE(guest.close({.grace = 100ms}));
+  CHECK(is_free(cluster));
+  CHECK(guest.loop().run_until([&] { return cluster.counters().cancelled_openings == 1; }));
+}
+
+TEST_CASE("A count of the shards that times out waits for its openings") {
+  const Cluster cluster = start({.view_interval = 100ms, .opening = 2s});
+  CHECK(ended(Client::find_total_shards(cluster.client_options(), {.timeout = 1s})) == "deadline_exceeded");
+  CHECK(cluster.counters().cancelled_openings == 0);
+}
+
+TEST_CASE("The test cluster's delay of a first read does not delay the close") {
+  Cluster cluster = start({.view_interval = 100ms});
+  const testing::Fault fault = cluster.delay(1h, {.key = key_of(1)});
+  Guest guest{cluster};
+  CHECK(ended(guest.get(key_of(1), {.timeout = 500ms})) == "deadline_exceeded");
+  CHECK(guest.close({}));
+}
+
+TEST_CASE("With a record, a short program opens only the shard of its key") {
+  const Cluster cluster = start({.election = 5ms, .view_interval = 100ms, .opening = 1ms});
+  CHECK(ended(client_of(cluster).get(key_of(2))) == "ok");
+  CHECK(cluster.counters().openings == 1);
+}
+
+TEST_CASE(
+    "The first program opens all shards and records their number before its close ends, if the lock had too few") {
   const Cluster cluster = start({.total_shards = 7, .election = 5ms, .view_interval = 100ms, .opening = 1ms});
-  set_lock(cluster,
-           GENERATE("state=free;", "state=free;max_shards=1;", "state=free;shards=4;", "state=free;shards=9;"));
+  set_lock(cluster, GENERATE("state=free;", "state=free;max_shards=1;", "state=free;shards=4;"));
   Guest guest{{.nodes = cluster.addresses()}};
   CHECK(ended(guest.get(key_of(1, 7))) == "ok");
   REQUIRE(guest.close({}));

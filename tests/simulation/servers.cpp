@@ -126,10 +126,14 @@ void Servers::serve(std::size_t node, const Shared& server_call) {
 void Servers::poll_opening(const testing::Opening& opening, std::uint64_t process, const Shared& server_call,
                            const ServerRequest& request) {
   const Node& node = nodes_[opening.node];
-  if (!node.running || node.process != process || server_call->client_gone) {
-    trace_("node {} aborts an opening of shard {}", opening.node, opening.shard);
-    if (server_call->record) server_call->record->opening_ended = agenda_.now();
-    return openings_.abort(opening);
+  const bool has_stopped = !node.running || node.process != process;
+  if (has_stopped || server_call->client_gone) {
+    trace_("node {} {} an opening of shard {}", opening.node, has_stopped ? "aborts" : "drops", opening.shard);
+    if (server_call->record) {
+      server_call->record->opening_ended = agenda_.now();
+      server_call->record->is_opening_cancelled = !has_stopped;
+    }
+    return has_stopped ? openings_.abort(opening) : openings_.cancel(opening);
   }
   if (node.frozen || agenda_.now() < opening.ends)
     return agenda_.after(20ms, [=, this] { poll_opening(opening, process, server_call, request); });

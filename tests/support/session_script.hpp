@@ -248,8 +248,8 @@ class Script {
   void when_told(const Submitted& operation, std::function<void()> then) { operation.state_->then = std::move(then); }
   Called drain();
   Readiness wait_ready(Need need, Duration timeout = std::chrono::seconds{5});
-  void close(Duration grace = Duration{0}) {
-    session_.close(grace, now_);
+  void close(Duration grace = Duration{0}, core::LateOpenings late_openings = core::LateOpenings::cancel) {
+    session_.close(grace, now_, late_openings);
     settle();
   }
 

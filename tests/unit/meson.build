@@ -67,6 +67,7 @@ unit_test_files = files(
   '../core/session/lockout_test.cpp',
   '../core/session/nodes_test.cpp',
   '../core/session/observer_test.cpp',
+  '../core/session/lock_test.cpp',
   '../core/session/opening_test.cpp',
   '../core/session/outage_test.cpp',
   '../core/session/outcome_test.cpp',

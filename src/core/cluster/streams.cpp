@@ -127,7 +127,7 @@ void Streams::on_view(std::size_t node, TimePoint now) {
   if (!has(node)) return;
   streams_[node]->incident = Incident::none;
   streams_[node]->error.clear();
-  streams_[node]->has_sent_view = true;
+  streams_[node]->last_view = now;
   streams_[node]->first_view_due.reset();
   execute(node, streams_[node]->op.on_view(now));
 }
@@ -139,8 +139,7 @@ void Streams::on_answer(std::size_t node, NodeHealth health, TimePoint now) {
   if (is(node, ConnectionState::silent)) return count_silence_from(node, now, now);
   if (health == NodeHealth::down) end_backoff(node, now);
   const bool is_opening = is(node, ConnectionState::connecting) || health == NodeHealth::down;
-  if (health != NodeHealth::up && is_opening && !stream.has_sent_view)
-    stream.first_view_due = now + longest_wait_for_view;
+  if (health != NodeHealth::up && is_opening && !stream.last_view) stream.first_view_due = now + longest_wait_for_view;
 }
 
 std::optional<Streams::Report> Streams::on_timer(std::size_t node, NodeHealth health, TimePoint now) {

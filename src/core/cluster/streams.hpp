@@ -62,6 +62,10 @@ class Streams {
   [[nodiscard]] std::optional<TimePoint> first_view_due(std::size_t node) const {
     return has(node) ? streams_[node]->first_view_due : std::nullopt;
   }
+  /// Of any stream to the node.
+  [[nodiscard]] std::optional<TimePoint> last_view(std::size_t node) const {
+    return has(node) ? streams_[node]->last_view : std::nullopt;
+  }
   /// A node that was down has answered, so its stream need not wait for the end of its backoff.
   void end_backoff(std::size_t node, TimePoint now) {
     if (is(node, ConnectionState::backing_off)) env_.timers.bring_forward(streams_[node]->timer, now);
@@ -96,7 +100,7 @@ class Streams {
     TimerId timer{};
     TimePoint due{};  // of the timer
     bool opened_before = false;
-    bool has_sent_view = false;
+    std::optional<TimePoint> last_view{};
     std::optional<TimePoint> first_view_due{};
     bool awaits_token = false;
     std::uint64_t token = 0;

@@ -14,8 +14,8 @@ constexpr Duration unlocked_time = std::chrono::milliseconds{500};
 // Each read adds at most this to the time for which the value has not changed. A server that delays the reads of the
 // waiting clients delays the holder's writes too.
 constexpr Duration longest_counted_gap = std::chrono::milliseconds{400};
-// A proxy that leaves writes unanswered must cost little time. A write that is only slow is found by its read-back.
-constexpr Duration first_write_timeout = std::chrono::milliseconds{600};
+// A proxy that leaves requests unanswered must cost little time. A write that is only slow is found by its read-back.
+constexpr Duration short_timeout = std::chrono::milliseconds{600};
 constexpr Duration pause_after_denial = std::chrono::seconds{1};
 
 }  // namespace
@@ -29,11 +29,12 @@ std::optional<OwnRequest> OpeningLock::next_request(const Situation& situation, 
     state_ = State::idle;
     written_.reset();
   }
-  const bool is_needed = situation.is_wanted || state_ != State::idle;
+  const bool is_needed =
+      situation.is_wanted || state_ != State::idle || (access_ == Access::bypasses && situation.has_openings);
   if (!is_needed && !is_waiting) failing_reads_.reset();
-  deadline_ = failing_reads_ ? failing_reads_->give_up_at : std::nullopt;
-  if (deadline_ && now >= *deadline_) give_up(Access::unreadable);
-  if (!is_needed || is_waiting || access_ == Access::unreadable) return std::nullopt;
+  deadline_ = failing_reads_ ? failing_reads_->bypass_at : std::nullopt;
+  if (deadline_ && now >= *deadline_) bypass(now);
+  if (!is_needed || is_waiting) return std::nullopt;
   if (!seen_ || written_) return read(now);
   if (seen_->value.owner == owner_ && !is_free() && state_ != State::idle) return as_owner(situation, now);
   // Another client's claim must not become a takeover while a shard is being opened.
@@ -87,7 +88,9 @@ bool OpeningLock::is_abandoned() const {
 std::optional<OwnRequest> OpeningLock::read(TimePoint now) {
   if (now < next_read_) return wait_until(next_read_);
   on_read_sent(now);
-  return OwnRequest{wire::Method::get, std::string{util::lock_key}};
+  OwnRequest request{wire::Method::get, std::string{util::lock_key}};
+  if (access_ == Access::bypasses) request.timeout = short_timeout;
+  return request;
 }
 
 void OpeningLock::on_read_sent(TimePoint now) {
@@ -103,7 +106,7 @@ std::optional<OwnRequest> OpeningLock::write(LockValue::State state, const Situa
     request.if_match = seen_->entry->version;
   else
     request.idempotency_key = request.key + "/" + std::to_string(used_creations_);
-  if (has_worked_ != Worked::writes) request.timeout = first_write_timeout;
+  if (has_worked_ != Worked::writes) request.timeout = short_timeout;
   written_ = Written{request.value, now};
   in_flight_ = InFlight::write;
   return request;
@@ -116,10 +119,10 @@ std::optional<OwnRequest> OpeningLock::wait_until(TimePoint at) {
 
 // --- answers ---
 
-void OpeningLock::on_answer(const OwnAnswer& answer, TimePoint newest_served, TimePoint now) {
+void OpeningLock::on_answer(const OwnAnswer& answer, TimePoint now) {
   const bool is_ok = answer.status == OwnAnswer::Status::ok;
   if (std::exchange(in_flight_, InFlight::nothing) == InFlight::read)
-    return is_ok ? on_read(answer.entry, now) : on_failed_read(answer.status, newest_served, now);
+    return is_ok ? on_read(answer.entry, now) : on_failed_read(answer.status, now);
   if (answer.status == OwnAnswer::Status::denied) {
     next_write_ = now + pause_after_denial;
     return give_up(Access::denied);
@@ -138,9 +141,7 @@ void OpeningLock::on_read(const std::optional<Entry>& found, TimePoint now) {
   seen_ = std::move(seen);
   last_read_ = now;
   has_worked_ = std::max(has_worked_, Worked::reads);
-  is_repeating_read_ = false;
-  failing_reads_.reset();
-  rejected_at_.reset();
+  forget_failed_reads();
   if (seen_->value.owner != owner_)
     permit_ends_ = {};
   else if (std::exchange(is_takeover_, false))
@@ -180,27 +181,23 @@ void OpeningLock::on_not_stored(const Written& written, TimePoint now) {
   }
   next_write_ = now + random_.jitter(server::contention_jitter);
   if (access_ == Access::denied) return;  // As `failing`, it would open shards without the lock.
-  const bool is_ignored = has_worked_ != Worked::writes && !written.is_acknowledged && 2 * took >= first_write_timeout;
+  const bool is_ignored = has_worked_ != Worked::writes && !written.is_acknowledged && 2 * took >= short_timeout;
   failed_writes_ += is_ignored ? max_failed_writes / 2 : 1;
   if (failed_writes_ >= max_failed_writes) give_up(Access::failing);
 }
 
-/// The lock is given up only if the node is seen to work while its reads fail, because an outage fails them too.
-void OpeningLock::on_failed_read(OwnAnswer::Status status, TimePoint newest_served, TimePoint now) {
+void OpeningLock::on_failed_read(OwnAnswer::Status status, TimePoint now) {
   using Status = OwnAnswer::Status;
-  const bool was_readable = std::exchange(seen_, std::nullopt).has_value();
+  seen_.reset();
   next_read_ = now + poll_interval;
-  is_repeating_read_ = status == Status::refused || (status == Status::unreached && epoch_);
-  if (is_repeating_read_ && !failing_reads_) failing_reads_ = FailingReads{now};
-  if (status == Status::refused) on_sign_of_life(now);
-  if ((status != Status::rejected && status != Status::denied) || state_ != State::idle) return;
-  is_repeating_read_ = was_readable;  // One rejection can be a passing fault of a gateway.
-  if (is_repeating_read_) return;
-  rejected_at_ = rejected_at_.value_or(now);
-  const bool is_permanent_denial = status == Status::denied && has_view() && !was_ever_read();
-  if (is_permanent_denial || newest_served >= *rejected_at_) return give_up(Access::unreadable);
-  // Only the user's own request can show whether just the lock is rejected, so those that wait are sent now.
-  permit_ends_ = now + Duration{1};
+  if (status == Status::unsent) return failing_reads_.reset();
+  if (access_ == Access::bypasses) return bypass(now);
+  if (status == Status::unreached && !has_view()) return failing_reads_.reset();
+  if (!failing_reads_) failing_reads_ = FailingReads{now};
+  if (status == Status::unreached) return;
+  on_sign_of_life(now);
+  // A proxy that permits only certain keys must not delay every new client for long.
+  if (status != Status::refused && !was_ever_read() && ++rejected_reads_ >= 2) bypass(now);
 }
 
 /// A sign counts if it can't be older than the failures, and the read then has time to catch up after a pause. Views
@@ -208,8 +205,23 @@ void OpeningLock::on_failed_read(OwnAnswer::Status status, TimePoint newest_serv
 void OpeningLock::on_sign_of_life(TimePoint now) {
   constexpr Duration time_to_catch_up = std::chrono::milliseconds{300};
   constexpr Duration least_time = std::chrono::milliseconds{1200};  // longer than a slow election of shard 0
-  if (!failing_reads_ || failing_reads_->give_up_at || now < failing_reads_->since + time_to_catch_up) return;
-  failing_reads_->give_up_at = std::max(now + time_to_catch_up, failing_reads_->since + least_time);
+  if (!failing_reads_ || failing_reads_->bypass_at || now < failing_reads_->since + time_to_catch_up) return;
+  failing_reads_->bypass_at = std::max(now + time_to_catch_up, failing_reads_->since + least_time);
+}
+
+/// The permit outlasts the next read, which follows only while shards are being opened. So a client that needs the lock
+/// again much later finds out first whether it works.
+void OpeningLock::bypass(TimePoint now) {
+  give_up(Access::bypasses);
+  next_read_ = now + pause_after_denial;
+  permit_ends_ = next_read_ + 2 * short_timeout;
+}
+
+void OpeningLock::forget_failed_reads() {
+  failing_reads_.reset();
+  if (access_ != Access::bypasses) return;
+  access_ = first_access_;
+  next_read_ = permit_ends_ = {};
 }
 
 void OpeningLock::give_up(Access access) {
@@ -222,7 +234,8 @@ void OpeningLock::give_up(Access access) {
 
 void OpeningLock::on_view(std::uint64_t epoch, TimePoint now) {
   // A proxy may have refused the read because the server was down.
-  if (!epoch_ && (access_ == Access::unreadable || access_ == Access::no_views)) access_ = first_access_;
+  if (!epoch_ && access_ == Access::bypasses) forget_failed_reads();
+  if (access_ == Access::no_views) access_ = first_access_;
   epoch_ = epoch;
   viewless_since_.reset();
   on_sign_of_life(now);
@@ -230,16 +243,14 @@ void OpeningLock::on_view(std::uint64_t epoch, TimePoint now) {
 
 /// The new process may have other data, and another proxy in front of it.
 void OpeningLock::on_possible_restart() {
+  forget_failed_reads();
   access_ = first_access_;
   seen_.reset();
   epoch_.reset();
   permit_ends_ = {};
   used_creations_ = 0;
   failed_writes_ = 0;
-  is_repeating_read_ = false;
-  failing_reads_.reset();
-  // A proxy that has never served the lock will reject it again, and watches must not open their shards at once then.
-  if (was_ever_read()) rejected_at_.reset();
+  rejected_reads_ = 0;
 }
 
 }  // namespace norikv::core

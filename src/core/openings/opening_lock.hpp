@@ -26,6 +26,9 @@ namespace norikv::core {
 ///
 /// The holder keeps writing new values. The others take the lock over when its value has stayed the same for a `lease`
 /// by their own clock, or at once if the first value that they read has an old epoch.
+///
+/// While its reads fail, the lock permits nothing. If they keep failing although the node or its proxy answers, the
+/// client bypasses the lock until a read succeeds. An outage fails the reads too, so that alone does not count.
 class OpeningLock {
  public:
   /// Short enough for a new client to take over and open a shard within the default timeout.
@@ -46,11 +49,11 @@ class OpeningLock {
   /// Unless it `takes` the lock, the client opens shards whenever it finds the lock free.
   enum class Access : std::uint8_t {
     takes,
-    obeys,       ///< By the user's choice.
-    denied,      ///< It may not write the lock.
-    failing,     ///< Its writes keep failing in another way.
-    no_views,    ///< See `longest_time_without_view`.
-    unreadable,  ///< The node works, but does not serve the lock. The client ignores the lock.
+    obeys,     ///< By the user's choice.
+    denied,    ///< It may not write the lock.
+    failing,   ///< Its writes keep failing in another way.
+    no_views,  ///< See `longest_time_without_view`.
+    bypasses,  ///< It opens shards whenever it has just failed to read the lock.
   };
   /// What the rest of the client does and knows.
   struct Situation {
@@ -71,20 +74,22 @@ class OpeningLock {
   [[nodiscard]] std::optional<TimePoint> next_deadline() const { return deadline_; }
   /// A read is about to be sent. An operation may make it if the lock `awaits_first_read`. `on_answer` must follow.
   void on_read_sent(TimePoint now);
-  /// `newest_served`: when the newest request of the user that the node has served was sent.
-  void on_answer(const OwnAnswer& answer, TimePoint newest_served, TimePoint now);
+  void on_answer(const OwnAnswer& answer, TimePoint now);
   void on_view(std::uint64_t epoch, TimePoint now);
   void on_possible_restart();
+  /// What has made the reads fail may be gone, as with a new token.
+  void forget_failed_reads();
   /// The connection has failed, which may be all that has kept the views away.
   void on_lost_connection() { viewless_since_.reset(); }
 
   [[nodiscard]] State state() const { return state_; }
   [[nodiscard]] Access access() const { return access_; }
   /// Whether a request that may open a shard can be sent now.
-  [[nodiscard]] bool permits(TimePoint now) const { return access_ == Access::unreadable || now < permit_ends_; }
+  [[nodiscard]] bool permits(TimePoint now) const { return now < permit_ends_; }
   /// Whether nothing is known about the lock of the server's present process, and nobody is asking.
   [[nodiscard]] bool awaits_first_read() const {
-    return !seen_ && in_flight_ == InFlight::nothing && state_ == State::idle && !is_repeating_read_;
+    return !seen_ && in_flight_ == InFlight::nothing && state_ == State::idle && !failing_reads_ &&
+           access_ != Access::bypasses;
   }
   /// Any view counts, also the first one of a server, which lists no shard yet.
   [[nodiscard]] bool has_view() const { return epoch_.has_value(); }
@@ -105,6 +110,10 @@ class OpeningLock {
     Duration unchanged_for{};
     bool is_first_value = false;
   };
+  struct FailingReads {
+    TimePoint since{};
+    std::optional<TimePoint> bypass_at{};
+  };
   /// A write that has not been read back yet.
   struct Written {
     std::string bytes;
@@ -124,8 +133,9 @@ class OpeningLock {
   void on_read(const std::optional<Entry>& found, TimePoint now);
   void on_stored(TimePoint sent, TimePoint now);
   void on_not_stored(const Written& written, TimePoint now);
-  void on_failed_read(OwnAnswer::Status status, TimePoint newest_served, TimePoint now);
+  void on_failed_read(OwnAnswer::Status status, TimePoint now);
   void on_sign_of_life(TimePoint now);
+  void bypass(TimePoint now);
   void give_up(Access access);
 
   const std::string owner_;
@@ -142,8 +152,8 @@ class OpeningLock {
   std::uint64_t writes_ = 0;
   std::uint32_t used_creations_ = 0;  // each has used up an idempotency key
   std::uint32_t failed_writes_ = 0;
-  bool is_takeover_ = false;        // the latest claim, until it is read back
-  bool is_repeating_read_ = false;  // after a failure that says nothing about the user's keys
+  std::uint32_t rejected_reads_ = 0;  // of the server's present process
+  bool is_takeover_ = false;          // the latest claim, until it is read back
 
   TimePoint last_read_{};   // that has succeeded
   TimePoint next_read_{};   // at the earliest
@@ -152,12 +162,7 @@ class OpeningLock {
   TimePoint permit_ends_{};
   std::optional<TimePoint> deadline_;
   std::optional<TimePoint> viewless_since_;  // when the lock was first wanted without a view
-  struct FailingReads {
-    TimePoint since{};
-    std::optional<TimePoint> give_up_at{};
-  };
   std::optional<FailingReads> failing_reads_;
-  std::optional<TimePoint> rejected_at_;  // the first read since one was served
 };
 
 }  // namespace norikv::core

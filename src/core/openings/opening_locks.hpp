@@ -28,6 +28,7 @@ class OpeningLocks {
     std::set<OpId> waiters{};   ///< Some may have ended, or gone on.
     CallId call{};              ///< The lock's request in flight.
     bool is_finishing = false;  ///< The client has work with the lock that will be done soon.
+    bool has_warned = false;    ///< Of an opening without the lock, since the client last expected to take it.
   };
 
   OpeningLocks(Environment& environment, const ClusterState& cluster, const Openings& openings, OwnKeys own_keys)
@@ -35,6 +36,9 @@ class OpeningLocks {
         cluster_(cluster),
         openings_(openings),
         is_enabled_(own_keys == OwnKeys::used && environment.options.connection.watch_topology) {}
+
+  void start(TimePoint now) { program_.old_at = now + Turn::old_age; }
+  void expect_program_to_stay() { program_.stays = true; }
 
   /// Whether a request for the key may open a shard on the node, and the lock does not permit that now.
   [[nodiscard]] bool forbid(std::size_t index, std::uint32_t shard, std::uint64_t key, TimePoint now) const {
@@ -62,6 +66,12 @@ class OpeningLocks {
     const auto takes = [](const auto& each) { return each.second.lock.access() == Access::takes; };
     return is_used() && first_access() == Access::takes && std::ranges::all_of(nodes_, takes);
   }
+  /// Whether the client can't take the node's lock. In a cluster the node may only be a follower for its shard.
+  [[nodiscard]] bool is_unavailable(std::size_t index) const {
+    const Node* const node = find(index);
+    return is_used() && node != nullptr && node->lock.access() != Access::takes && first_access() == Access::takes &&
+           (node->lock.access() == Access::denied || !cluster_.shard_knowledge().has_peers());
+  }
   /// Whether the client still has to release a lock.
   [[nodiscard]] bool is_busy() const {
     const auto is_taken = [](const auto& each) { return each.second.lock.state() != OpeningLock::State::idle; };
@@ -78,8 +88,8 @@ class OpeningLocks {
 
   [[nodiscard]] Node& at(std::size_t index) {
     if (Node* const node = find(index)) return *node;
-    Node node{{env_.random.token(), first_access(), env_.random}, {cluster_.shard_knowledge(), openings_, index}};
-    return nodes_.emplace(index, std::move(node)).first->second;
+    const Turn turn{cluster_.shard_knowledge(), openings_, program_, index};
+    return nodes_.emplace(index, Node{{env_.random.token(), first_access(), env_.random}, turn}).first->second;
   }
   [[nodiscard]] Node* find(std::size_t index) {
     const auto found = nodes_.find(index);
@@ -102,6 +112,7 @@ class OpeningLocks {
   const ClusterState& cluster_;
   const Openings& openings_;
   const bool is_enabled_;
+  Turn::Program program_;
   std::map<std::size_t, Node> nodes_;
 };
 

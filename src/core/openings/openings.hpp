@@ -90,12 +90,17 @@ class Openings {
     if (count(index) < server::max_openings) return false;
     return shard_knowledge_.has_view(index) || !shard_knowledge_.lacks_stream(index);
   }
+  [[nodiscard]] bool empty() const { return openings_.empty(); }
   [[nodiscard]] std::size_t count(std::size_t index) const {
     return nodes_.contains(index) ? nodes_.at(index).openings.size() : 0;
   }
   /// When the node's oldest opening was sent.
   [[nodiscard]] std::optional<TimePoint> oldest(std::size_t index) const {
     return count(index) > 0 ? std::optional{nodes_.at(index).openings.begin()->second} : std::nullopt;
+  }
+  /// How long a read that may open a shard is left running.
+  [[nodiscard]] Duration time_limit() const {
+    return std::max(server::longest_opening, env_.options.retry.attempt_timeout);
   }
   [[nodiscard]] std::vector<CallId> calls() const { return util::sorted_keys(openings_); }
 

@@ -10,19 +10,8 @@
 
 // The lock for openings: the operations that wait for it, and what its decisions mean for them.
 namespace norikv::core {
-namespace {
 
 using Access = OpeningLock::Access;
-
-std::string describe(Access access) {
-  std::string reason = access == Access::denied ? "it may not write it" : "its requests for it keep failing";
-  if (access == Access::no_views) reason = "it gets no topology messages";
-  return "the client can't take the lock " + std::string{util::lock_key} + ", because " + reason +
-         ". If it opens a shard while another client does, the server can lose data (see "
-         "docs/server.md#opening-of-shards)";
-}
-
-}  // namespace
 
 // --- reads of the lock ---
 
@@ -49,9 +38,9 @@ void Session::continue_after_lock_read(Operation& op, const CallRecord& call, Ti
 void Session::on_lock_answer(std::size_t index, OpeningLocks::Node& node, const OwnAnswer& answer, TimePoint now) {
   const Access before = node.lock.access();
   node.call = {};
-  node.lock.on_answer(answer, calls_.newest_served(index), now);
+  node.lock.on_answer(answer, now);
   learn_from_lock(index, node, now);
-  if (before == Access::takes && node.lock.access() != before) on_lock_problem(index, node.lock.access(), now);
+  if (before == Access::takes && node.lock.access() != before) end_polls_that_need_lock(index, now);
 }
 
 void Session::learn_from_lock(std::size_t index, const OpeningLocks::Node& node, TimePoint now) {
@@ -61,15 +50,21 @@ void Session::learn_from_lock(std::size_t index, const OpeningLocks::Node& node,
   follow_shard_count(now);
 }
 
-void Session::on_lock_problem(std::size_t node, Access access, TimePoint now) {
-  // In a cluster the node may only be a follower for shard 0.
-  const bool is_expected =
-      access != Access::denied && (shard_knowledge().has_peers() || cluster_state().node_count() > 1);
-  if (!is_expected && !std::exchange(has_warned_of_lock_, true)) {
-    env_.out.deliveries.emplace_back(
-        warning(WarningKind::opening_without_lock, 0, cluster_state().address(node), describe(access)));
-  }
-  // Without the lock the polls of watches must wait for other programs to open their shards.
+void Session::warn_of_opening_without_lock(std::size_t index) {
+  OpeningLocks::Node* const node = locks_.find(index);
+  if (node == nullptr || std::exchange(node->has_warned, true)) return;
+  std::string reason = "its requests for it keep failing";
+  if (node->lock.access() == Access::denied) reason = "it may not write it";
+  if (node->lock.access() == Access::no_views) reason = "it gets no topology messages";
+  env_.out.deliveries.emplace_back(
+      warning(WarningKind::opening_without_lock, 0, cluster_state().address(index),
+              "the client can't take the lock " + std::string{util::lock_key} + ", because " + reason +
+                  ". If it opens a shard while another client does, the server can lose data (see "
+                  "docs/server.md#opening-of-shards)"));
+}
+
+/// Without the lock the polls of watches must wait for other programs to open their shards.
+void Session::end_polls_that_need_lock(std::size_t node, TimePoint now) {
   for (const OpId id : operations_.ids()) {
     const Operation* const op = operations_.find(id);
     if (op == nullptr || op->is_probe() || !op->retries.ends_at_outage() || op->in_flight.any()) continue;
@@ -119,6 +114,8 @@ bool Session::run_lock(std::size_t index, OpeningLocks::Node& node, std::optiona
   Turn& turn = node.turn;
   const bool is_active = locks_.is_used() && !closing_.has_grace_ended;
   const bool holds_lock = lock.state() == OpeningLock::State::holding;
+  const bool has_openings = openings_.count(index) > 0;
+  if (lock.access() == Access::takes && (lock.has_view() || holds_lock) && !has_openings) node.has_warned = false;
   const auto update_turn = [&] { turn.update({holds_lock, !node.waiters.empty(), operations_.of_user() > 0}, now); };
   update_turn();
   if (is_active && holds_lock && lock.permits(now) && try_continue_turn(index, turn, now)) return true;
@@ -131,23 +128,24 @@ bool Session::run_lock(std::size_t index, OpeningLocks::Node& node, std::optiona
   const Operation* const waiter = node.waiters.empty() ? nullptr : operations_.find(*node.waiters.begin());
   const OpeningLock::Situation situation{
       .is_wanted = is_wanted,
-      .has_openings = openings_.oldest(index).has_value(),
+      .has_openings = has_openings,
       .is_stream_refused = shard_knowledge().lacks_stream(index),
       .shards = turn.number(),
       .is_left_to_others = waiter != nullptr && locks_.leaves_to_others(index, waiter->request().key)};
   const std::optional<OwnRequest> request = lock.next_request(situation, now);
   if (request) {
     node.call = send_own(index, *request, CallRecord::Own::lock, now);
-    if (node.call == CallId{}) on_lock_answer(index, node, {}, now);
+    if (node.call == CallId{}) on_lock_answer(index, node, {OwnAnswer::Status::unsent}, now);
     return true;
   }
   if (lock.awaits_view() && !awaited_view) streams_.end_backoff(index, now);
   if (lock.access() != before) {
     if (node.call != CallId{}) calls_.cancel(node.call);  // It may never be answered.
-    if (before == Access::takes) on_lock_problem(index, lock.access(), now);
+    if (before == Access::takes) end_polls_that_need_lock(index, now);
     return true;
   }
-  // A program that ends should not leave the lock with a dead holder, or a number unrecorded.
+  // A program that ends should not leave the lock with a dead holder, or a number unrecorded. After a slow opening it
+  // waits for that one, and starts no other.
   const bool may_begin =
       is_wanted && before == Access::takes && lock.may_be_available() && (turn.owes_record() || !turn.has_begun());
   node.is_finishing = lock.state() == OpeningLock::State::idle ? may_begin : !turn.has_slow_opening(now);

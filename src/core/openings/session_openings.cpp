@@ -5,8 +5,7 @@
 #include "core/server_assumptions.hpp"
 #include "core/session.hpp"
 
-// Requests that may be opening a shard. The server replays the shard's log inside such a request and starts over if it
-// is cancelled, so it outlives its attempt and its operation, and other requests for the shard wait for it.
+// Requests that may be opening a shard. Each outlives its attempt and its operation, and other requests wait for it.
 namespace norikv::core {
 
 /// The operation also continues after each `attempt_timeout`, because another node may have become usable.
@@ -32,8 +31,11 @@ void Session::await_opening(Operation& op, std::size_t node, TimePoint now) {
 /// waiters. Most others of its assumed shard would have to wait again, and resuming
 /// thousands of them after each answer would block the loop.
 void Session::end_opening(const Reply& reply, const CallRecord& call, TimePoint now) {
+  const Verdict verdict = reply.status == 0 ? Verdict{} : classify(reply, call.method, call.role);
+  const bool is_turned_away = reply.sent == Sent::not_sent || (verdict.node_answered && !comes_from_shard(verdict));
+  if (call.lacks_lock && !is_turned_away) warn_of_opening_without_lock(call.node);
   // A node that names another leader has not just opened the shard for itself.
-  if (reply.status == 0 || classify(reply, call.method, call.role).leader.empty()) {
+  if (verdict.leader.empty()) {
     const bool writes = effect_of(call.method) == Effect::write;
     topology_.shard_knowledge().on_opening_end(call.node, {call.key, call.started, writes, reply.status == 0}, now);
   }
@@ -66,7 +68,7 @@ void Session::review_openings(TimePoint now) {
     if (closed.empty() || (call.cancelled && !call.opens)) continue;
     openings_.set_shards(id, call.node, call.started, std::move(closed));
     if (std::exchange(call.opens, true)) continue;
-    if (call.runs_on()) call.deadline = std::min(call.latest, call.started + server::longest_opening);
+    if (call.runs_on()) call.deadline = std::min(call.latest, call.started + openings_.time_limit());
     openings_.set_timer(id, now);
   }
   openings_.forget_waiters();

@@ -26,6 +26,7 @@ void Turn::update(const Situation& situation, TimePoint now) {
     if (progress_.has_failed) progress_ = {};
     progress_.held_since = now;
   }
+  is_old_ = now >= program_.old_at;
   is_held_ = situation.holds_lock;
   has_waiters_ = situation.has_waiters;
   idle_since_ = situation.has_operations ? std::nullopt : std::optional{idle_since_.value_or(now)};
@@ -53,7 +54,7 @@ std::optional<std::string> Turn::take_key(TimePoint now) {
     if (++progress_.next_shard >= shards_to_open()) return std::nullopt;
   }
   const std::uint32_t shard = checks ? to_check : progress_.next_shard;
-  std::string key = shard <= most_shards_to_open ? util::key_of_shard(shard) : ShardSearch{shard - 1}.key();
+  std::string key = shard <= most_shards_to_open ? util::key_of_shard(shard) : ShardSearch{0, shard, shard + 1}.key();
   const std::uint64_t hash = key_hash(key);
   if (openings_.precede(node_, jump_hash(hash, shards_.total()), hash)) return std::nullopt;
   if (checks)
@@ -80,14 +81,23 @@ void Turn::on_opening_end(TimePoint sent, TimePoint now) {
   if (now - sent >= longest_opening() || has_had_its_time) progress_.resumes_at = now + pause_after_replay;
 }
 
+bool Turn::keeps_to_own_shards() const {
+  return !program_.stays && !is_old_ && shards_.record_of(node_) > progress_.highest_refused;
+}
+
 std::uint32_t Turn::shard_to_check() const {
   if (shards_.proof_of(node_)) return 0;
-  return is_large() ? number().value_or(0) : std::min(number().value_or(most_shards_to_open), most_shards_to_open);
+  if (is_large() || keeps_to_own_shards()) return number().value_or(0);
+  return std::min(number().value_or(most_shards_to_open), most_shards_to_open);
 }
 
 std::uint32_t Turn::shards_to_open() const {
   const std::uint32_t shards = number().value_or(most_shards_to_open);
-  return is_large() || shards > most_shards_to_open ? 0 : shards;
+  return is_large() || shards > most_shards_to_open || keeps_to_own_shards() ? 0 : shards;
+}
+
+bool Turn::has_shards_to_open() const {
+  return !shards_.lists_all_recorded(node_) && progress_.next_shard < shards_to_open();
 }
 
 bool Turn::can_go_on(TimePoint now) const {
@@ -95,7 +105,7 @@ bool Turn::can_go_on(TimePoint now) const {
 }
 
 bool Turn::has_keys(TimePoint now) const {
-  return can_go_on(now) && (shard_to_check() > progress_.checked || progress_.next_shard < shards_to_open());
+  return can_go_on(now) && (shard_to_check() > progress_.checked || has_shards_to_open());
 }
 
 // --- the number of shards ---
@@ -111,7 +121,7 @@ std::optional<std::uint32_t> Turn::number() const {
 /// A record is too large unless its last shard exists. That would be costly to check on a large server, where it only
 /// makes clients take the lock more often.
 bool Turn::awaits_proof(TimePoint now) const {
-  if (!can_go_on(now) || !shards_.can_prove(node_)) return false;
+  if (!can_go_on(now) || !shards_.can_prove(node_) || keeps_to_own_shards()) return false;
   const std::optional<std::uint32_t> shards = number();
   return !shards || highest() < std::min(*shards - 1, most_shards_to_open);
 }
@@ -126,6 +136,9 @@ bool Turn::owes_record() const {
 
 bool Turn::wants_lock(TimePoint now) const {
   if (has_keys(now)) return true;
+  // Short programs may have opened all that a service needs, and nothing for a reader that may not write.
+  if (!has_begun() && is_old_ && shards_.has_view(node_) && shards_.record_of(node_) && has_shards_to_open())
+    return true;
   if (!is_held_) return has_waiters_ || owes_record();
   return !is_over(now) && (has_waiters_ || awaits_proof(now) || now < lingers_until());
 }

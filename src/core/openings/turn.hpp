@@ -18,6 +18,7 @@ namespace norikv::core {
 ///    shard 32.
 /// 2. The shards of the user's keys are opened.
 /// 3. On a server with at most 32 shards, it opens all others: a few at once, or one at a time after a slow opening.
+///    With a record, only a program that will stay does so, because one that exits would cancel their replays.
 /// 4. Unless the record is right, it waits for the views that prove the number. A larger server needs a search for
 ///    that.
 class Turn {
@@ -25,9 +26,15 @@ class Turn {
   static constexpr std::uint32_t most_shards_to_open = 32;
   /// After this time the holder lets others have the lock, so that they get it within their timeouts.
   static constexpr Duration longest_time = std::chrono::seconds{3};
+  /// A program that has been running for so long is taken for a service. It then opens the shards that are left.
+  static constexpr Duration old_age = std::chrono::seconds{10};
 
-  Turn(const ShardKnowledge& shards, const Openings& openings, std::size_t node)
-      : shards_(shards), openings_(openings), node_(node) {}
+  struct Program {
+    bool stays = false;  ///< It is known to wait for its client's close.
+    TimePoint old_at = TimePoint::max();
+  };
+  Turn(const ShardKnowledge& shards, const Openings& openings, const Program& program, std::size_t node)
+      : shards_(shards), openings_(openings), program_(program), node_(node) {}
 
   struct Situation {
     bool holds_lock = false;
@@ -49,7 +56,7 @@ class Turn {
   [[nodiscard]] bool wants_lock(TimePoint now) const;
   /// Whether the holder starts no further opening, because others may be waiting.
   [[nodiscard]] bool is_over(TimePoint now) const;
-  /// Whether no opening has ended for a while. They may then need a minute, and must not keep the program running.
+  /// Whether no opening has ended for a while. They may then need a minute.
   [[nodiscard]] bool has_slow_opening(TimePoint now) const { return now >= slow_at(); }
   /// The number of shards to leave in the lock: a proven one, or the recorded one unless it is wrong.
   [[nodiscard]] std::optional<std::uint32_t> number() const;
@@ -70,8 +77,10 @@ class Turn {
   [[nodiscard]] std::uint32_t highest() const;
   [[nodiscard]] bool is_large() const { return highest() >= most_shards_to_open; }
   [[nodiscard]] bool had_slow_opening() const { return progress_.resumes_at != TimePoint{}; }
+  [[nodiscard]] bool keeps_to_own_shards() const;
   [[nodiscard]] std::uint32_t shard_to_check() const;
   [[nodiscard]] std::uint32_t shards_to_open() const;
+  [[nodiscard]] bool has_shards_to_open() const;
   [[nodiscard]] bool can_go_on(TimePoint now) const;
   [[nodiscard]] bool has_keys(TimePoint now) const;
   [[nodiscard]] bool awaits_proof(TimePoint now) const;
@@ -81,8 +90,10 @@ class Turn {
 
   const ShardKnowledge& shards_;
   const Openings& openings_;
+  const Program& program_;
   const std::size_t node_;
   Progress progress_;
+  bool is_old_ = false;
   bool is_held_ = false;
   bool has_waiters_ = false;
   TimePoint last_opening_end_{};

@@ -68,7 +68,6 @@ void Calls::on_success(const CallRecord& call, TimePoint now) {
   Node& node = nodes_[call.node];
   const Duration attempt_timeout = env_.options.retry.attempt_timeout;
   node.last_success = now;
-  node.newest_served = std::max(node.newest_served, call.started);
   if (call.is_slow) node.slow_until = now + attempt_timeout;
   if (now - call.started < attempt_timeout) node.second_attempts.on_prompt_answer();
 }

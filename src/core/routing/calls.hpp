@@ -37,6 +37,7 @@ struct CallRecord {
   std::optional<Place> place{};  ///< Held by an abandoned write until the request completes.
   Role role = Role::unknown;     ///< Of the node, when the request was sent.
   bool opens = false;            ///< It may be opening its shard: see `Openings`.
+  bool lacks_lock = false;       ///< It does so although the client can't take the lock for that.
   bool is_slow = false;          ///< It is a read that has passed `attempt_timeout`, and was left running.
   std::size_t bytes = 0;         ///< Of its payload.
   TimePoint deadline{};          ///< As in its `Call`, and postponed since.
@@ -93,8 +94,6 @@ class Calls {
   // Slow reads.
   void on_success(const CallRecord& call, TimePoint now);
   [[nodiscard]] TimePoint last_success(std::size_t node) const { return nodes_[node].last_success; }
-  /// When the newest request that has succeeded was sent.
-  [[nodiscard]] TimePoint newest_served(std::size_t node) const { return nodes_[node].newest_served; }
   /// Whether the node has just served a read that had passed `attempt_timeout`. It is then busy, and not frozen.
   [[nodiscard]] bool serves_slowly(std::size_t node, TimePoint now) const { return now < nodes_[node].slow_until; }
   [[nodiscard]] SecondAttempts& second_attempts(std::size_t node) { return nodes_[node].second_attempts; }
@@ -163,7 +162,6 @@ class Calls {
     SlotQueue queue{};
     SecondAttempts second_attempts{};
     TimePoint last_success{};
-    TimePoint newest_served{};
     TimePoint slow_until{};  ///< See `serves_slowly`.
     TimerId timer{};         ///< For the next settling slot, while the queue is not empty.
     std::shared_ptr<NodeCounters> counters = std::make_shared<NodeCounters>();

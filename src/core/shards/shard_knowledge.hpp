@@ -153,6 +153,11 @@ class ShardKnowledge {
   /// Whether the node's current process has sent a view.
   [[nodiscard]] bool has_view(std::size_t node) const { return node_at(node).evidence.highest().has_value(); }
   [[nodiscard]] bool lists(std::size_t node, std::uint32_t shard) const { return node_at(node).evidence.lists(shard); }
+  /// Whether the lock records a number, and the views list as many shards.
+  [[nodiscard]] bool lists_all_recorded(std::size_t index) const {
+    const Node& node = node_at(index);
+    return node.stored && node.evidence.lists_exactly(*node.stored);
+  }
   [[nodiscard]] std::uint32_t highest_listed(std::size_t node) const {
     return node_at(node).evidence.highest().value_or(0);
   }

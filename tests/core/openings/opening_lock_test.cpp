@@ -35,13 +35,13 @@ struct World {
     return {write_status};
   }
   /// Serves the next request, which must be due.
-  void step() { lock.on_answer(serve(lock.next_request(situation, now).value()), newest_served, now); }
+  void step() { lock.on_answer(serve(lock.next_request(situation, now).value()), now); }
   /// Serves all requests that are due within this time.
   void run(Duration time = 0s) {
     for (const TimePoint end = now + time;;) {
       while (const std::optional<OwnRequest> request = lock.next_request(situation, now)) {
         const OwnAnswer answer = serve(*request);
-        lock.on_answer(answer, newest_served, now);
+        lock.on_answer(answer, now);
       }
       if (now >= end) return;
       now = std::min(lock.next_deadline().value_or(end), end);
@@ -67,7 +67,6 @@ struct World {
   OpeningLock lock;
   OpeningLock::Situation situation{.is_wanted = true};
   TimePoint now{1h};
-  TimePoint newest_served{};
   std::optional<Entry> key;
   std::uint64_t index = 0;
   Status read_status = Status::ok;
@@ -293,64 +292,113 @@ TEST_CASE("A read that is never answered turns the lock off, but one that a paus
   world.run(is_pause ? 10s : 1s);
   world.lock.on_view(11, world.now);
   world.run(100ms);
-  if (is_pause) world.lock.on_answer(world.serve(read.value()), {}, world.now);
+  if (is_pause) world.lock.on_answer(world.serve(read.value()), world.now);
   world.run(500ms);
-  CHECK(world.lock.access() == (is_pause ? Access::takes : Access::unreadable));
+  CHECK(world.lock.access() == (is_pause ? Access::takes : Access::bypasses));
 }
 
-TEST_CASE("A rejected read lets the waiting requests go, and turns the lock off only after one of them is served") {
+TEST_CASE("A lock that was never readable is bypassed after two rejections, even without views") {
   World world;
+  if (GENERATE(false, true)) world.lock.on_possible_restart();
   world.read_status = GENERATE(Status::rejected, Status::denied);
-  if (world.read_status == Status::denied) world.lock.on_possible_restart();  // After a view, a denial is believed.
-  world.run();
-  CHECK(world.lock.permits(world.now));
-  CHECK_FALSE(world.lock.permits(world.now + 1us));
-  const bool is_served = GENERATE(false, true);
-  if (is_served) world.newest_served = world.now + 1ms;
-  world.run(1s);
-  CHECK(world.lock.access() == (is_served ? Access::unreadable : Access::takes));
-}
-
-TEST_CASE("If the lock has been readable, one rejection permits nothing, and further ones do not turn the lock off") {
-  World world;
-  world.store(LockValue{State::held, "other", 1, 10});
-  world.run();
-  world.read_status = GENERATE(Status::rejected, Status::denied);
-  world.run(OpeningLock::poll_interval);
+  world.run(OpeningLock::poll_interval - 1ms);
   CHECK_FALSE(world.lock.permits(world.now));
   CHECK_FALSE(world.lock.awaits_first_read());  // An operation would read it again at once.
-  world.run(1s);
+  world.run(1ms);
   CHECK(world.lock.permits(world.now));
-  CHECK(world.lock.access() == Access::takes);
+  CHECK(world.reads == 2);
+}
 
-  // A success between two unrelated rejections, such as those of two expired tokens, says nothing.
-  world.newest_served = world.now + 1ms;
-  world.now += 1h;
-  world.lock.on_possible_restart();
-  world.step();
+TEST_CASE("A lock that has been readable permits nothing during a fault of a second, however often that recurs") {
+  World world;
+  world.store({State::held, "other", 1, 10});
+  world.run();
+  const Status fault = GENERATE(Status::rejected, Status::denied, Status::refused, Status::unreached);
+  for (std::uint64_t write = 2; write < 6; ++write) {
+    if (write == 4) world.lock.on_possible_restart();
+    world.read_status = fault;
+    for (int step = 0; step < 10; ++step) {
+      world.lock.on_view(10, world.now);
+      world.run(OpeningLock::poll_interval);
+      REQUIRE_FALSE(world.lock.permits(world.now));
+    }
+    world.read_status = Status::ok;
+    world.store({State::held, "other", write, 10});
+    world.run(OpeningLock::poll_interval);
+  }
   CHECK(world.lock.access() == Access::takes);
 }
 
-TEST_CASE("If only the lock was rejected before a restart, the first rejection after it turns the lock off again") {
+TEST_CASE("A lock that has been readable is bypassed after rejections for 1.2 s, even without views") {
   World world;
-  world.read_status = GENERATE(Status::rejected, Status::denied);
-  world.run();
-  world.newest_served = world.now + 1ms;
-  world.run(1s);
-  world.lock.on_possible_restart();
-  REQUIRE(world.lock.access() == Access::takes);
   world.step();
-  CHECK(world.lock.access() == Access::unreadable);
+  world.lock.on_possible_restart();
+  world.read_status = GENERATE(Status::rejected, Status::denied);
+  world.run(1199ms);
+  CHECK_FALSE(world.lock.permits(world.now));
+  world.run(1ms);
+  CHECK(world.lock.permits(world.now));
+}
+
+TEST_CASE("Reads that were never sent do not make a client bypass the lock") {
+  World world;
+  world.read_status = Status::unsent;
+  world.run_with_views(1min);
+  CHECK(world.lock.access() == Access::takes);
+}
+
+namespace {
+
+struct Bypassed : World {
+  Bypassed() {
+    read_status = Status::denied;
+    run(OpeningLock::poll_interval);
+    REQUIRE(lock.access() == Access::bypasses);
+    reads = 0;
+  }
+};
+
+}  // namespace
+
+TEST_CASE("A bypassed lock is read once a second while shards are opened, and counts again when that succeeds") {
+  Bypassed world;
+  world.situation = {.has_openings = true};
+  world.run(5s);
+  CHECK(world.reads == 5);
+  CHECK(world.lock.permits(world.now));
+  world.read_status = Status::ok;
+  world.run(1s);
+  CHECK(world.lock.access() == Access::takes);
+  CHECK_FALSE(world.lock.permits(world.now));
+}
+
+TEST_CASE("A lock that was bypassed long ago is read before the next opening") {
+  Bypassed world;
+  world.situation = {};
+  world.run_with_views(10s);
+  CHECK(world.reads == 0);
+  CHECK_FALSE(world.lock.permits(world.now));
+  world.situation.is_wanted = true;
+  world.step();
+  CHECK(world.lock.permits(world.now));
+}
+
+TEST_CASE("A bypassed lock permits nothing after a new token or a possible restart") {
+  Bypassed world;
+  if (GENERATE(false, true))
+    world.lock.forget_failed_reads();
+  else
+    world.lock.on_possible_restart();
+  CHECK_FALSE(world.lock.permits(world.now));
+  CHECK(world.lock.awaits_first_read());
 }
 
 TEST_CASE("A read that was denied before the first view is tried again") {
   World world;
   world.lock.on_possible_restart();
   world.read_status = Status::denied;
-  world.run();
-  world.newest_served = world.now + 1ms;
-  world.run(1s);
-  REQUIRE(world.lock.access() == Access::unreadable);
+  world.run(OpeningLock::poll_interval);
+  REQUIRE(world.lock.permits(world.now));
   world.lock.on_view(0, world.now);
   CHECK_FALSE(world.lock.permits(world.now));
 }

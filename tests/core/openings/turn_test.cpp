@@ -14,7 +14,8 @@ namespace {
 
 /// The holder of the lock, and a server that opens a shard at once.
 struct World {
-  World(std::uint32_t of_server, std::optional<std::uint32_t> recorded) : total(of_server) {
+  World(std::uint32_t of_server, std::optional<std::uint32_t> recorded, bool stays = true)
+      : total(of_server), program{.stays = stays, .old_at = TimePoint{1h} + Turn::old_age} {
     shards.on_lock(0, recorded, true);
     show();
     turn.update({.holds_lock = true}, now);
@@ -35,10 +36,11 @@ struct World {
   }
 
   const std::uint32_t total;
+  const Turn::Program program;
   Environment env{{}, 1};
   ShardKnowledge shards{GivenShards{}};
   Openings openings{env, shards};
-  Turn turn{shards, openings, 0};
+  Turn turn{shards, openings, program, 0};
   std::set<std::uint32_t> open{0};
   std::uint64_t epoch = 0;
   TimePoint now{1h};
@@ -68,6 +70,34 @@ TEST_CASE("With a right record a turn waits for no view") {
   CHECK(world.turn.number() == total);
   CHECK_FALSE(world.turn.wants_lock(world.now));
   CHECK(world.open.size() <= (total == 64 ? 3 : total));
+}
+
+TEST_CASE("With a record a young program opens no shard beside its own, and waits for no proof") {
+  const auto [total, recorded] = GENERATE(table<std::uint32_t, std::uint32_t>({{4, 4}, {32, 32}, {64, 64}, {4, 9}}));
+  World world{total, recorded, false};
+  world.read_keys();
+  CHECK(world.open == std::set{0U});
+  CHECK_FALSE(world.turn.wants_lock(world.now));
+}
+
+TEST_CASE("A young program opens all shards if the record is missing or too small") {
+  World world{7, GENERATE(as<std::optional<std::uint32_t>>{}, std::nullopt, 2), false};
+  world.read_keys();
+  CHECK(world.open.size() == 7);
+}
+
+TEST_CASE("An old program takes a turn for the shards that are still closed, also if it has had none") {
+  World world{4, 4, false};
+  world.read_keys();
+  Turn first_turn{world.shards, world.openings, world.program, 0};
+  Turn& turn = GENERATE(false, true) ? first_turn : world.turn;
+  const bool are_all_open = GENERATE(false, true);
+  world.open = are_all_open ? std::set{0U, 1U, 2U, 3U} : std::set{0U, 2U};
+  world.show();
+  turn.update({}, world.program.old_at - 1ms);
+  CHECK_FALSE(turn.wants_lock(world.program.old_at - 1ms));
+  turn.update({}, world.program.old_at);
+  CHECK(turn.wants_lock(world.program.old_at) == !are_all_open);
 }
 
 TEST_CASE("Without a record a turn on a large server opens one shard, and leaves the number to a search") {

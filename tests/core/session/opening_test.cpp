@@ -98,17 +98,6 @@ TEST_CASE("A reset stream does not show that the shard is open") {
   CHECK(script.quiet());
 }
 
-TEST_CASE("An opening request keeps no loop alive, and close cancels it") {
-  Led script;
-  script.cancel(script.get(5));
-  const auto opening = script.expect(a_get);
-  CHECK_FALSE(script.cancelled(opening));
-  CHECK_FALSE(script.session().busy());
-  script.close(10s);
-  CHECK(script.session().closed());
-  CHECK(script.cancelled(opening));
-}
-
 TEST_CASE("After a restart with a warm leader cache one read opens the shard, and writes wait for it") {
   const bool streams = GENERATE(true, false);
   Script script{streams ? watched_nodes(1) : nodes(1)};
@@ -237,41 +226,82 @@ TEST_CASE("Gets that wait because the number of shards is unknown say so, unless
                                         : "the shard is probably being opened"));
 }
 
-TEST_CASE("A client that may not write the lock opens no shard after the first view of a server, which lists none") {
-  ClientOptions options = watched_nodes(1);
-  options.writes.confirm = Confirm::always;
-  Script script{options, 1, core::OwnKeys::used};
-  script.claims(0, {});
-  const auto read = script.get(1);
-  script.answer(script.expect(a_get), found("version=1;state=free;shards=16;"));
-  script.wait(10ms);
-  script.answer(script.expect(a_put), status(7, "only reads are allowed"));
-  CHECK(script.quiet());
-  CHECK(read.pending());
+// --- the end of a program ---
+
+namespace {
+
+/// A get that has timed out, and has left its opening in flight.
+struct Abandoned : Led<> {
+  Abandoned() {
+    get(5, {.timeout = 100ms});
+    opening = expect(a_get);
+    wait(100ms);
+    REQUIRE(pending() == 0);
+  }
+  void wait_with_views(Duration time) {
+    for (; time > 0s; time -= 1s) {
+      claims(0, {0, 1});
+      wait(1s);
+    }
+  }
+
+  OnWire opening;
+};
+
+}  // namespace
+
+TEST_CASE("An opening keeps the loop and a close going while the node sends views") {
+  Abandoned script;
+  const bool closes = GENERATE(false, true);
+  if (closes) script.close(GENERATE(0s, 5s), core::LateOpenings::await);
+  script.wait_with_views(50s);
+  CHECK(script.session().busy());
+  CHECK_FALSE(script.session().closed());
+  CHECK_FALSE(script.cancelled(script.opening));
+  script.answer(script.opening, not_leader());
+  CHECK_FALSE(script.session().busy());
+  CHECK(script.session().closed() == closes);
 }
 
-TEST_CASE("Only a request that is sent after the lock's read was rejected shows that a proxy rejects just the lock") {
-  ClientOptions options = watched_nodes(1);
-  options.writes.confirm = Confirm::always;
-  Script script{options, 1, core::OwnKeys::used};
-  script.claims(0, {0});
-  const Answer rejection = status(16, "the token has expired");
-  script.search_vectors();  // It needs no lock.
-  const OnWire earlier = script.expect(a_search);
-  script.wait(10ms);
-  script.get(1);
-  script.answer(script.expect(a_get), rejection);
-  const OnWire later = script.expect(a_get);
-  script.wait(10ms);
-  script.answer(earlier, no_matches());
-  const bool is_later_served = GENERATE(false, true);
-  script.answer(later, is_later_served ? found("x") : rejection);
+TEST_CASE("An operation fails at the end of the grace period, although the close waits for its opening") {
+  Led script;
+  const auto read = script.get(5);
+  const OnWire opening = script.expect(a_get);
+  script.close(0s, core::LateOpenings::await);
+  CHECK(read.failed_with(ErrorCode::closed));
+  CHECK_FALSE(script.cancelled(opening));
+}
 
-  script.wait(200ms);
-  script.get(2);
-  script.answer(script.expect(a_get), rejection);
-  CHECK(std::ranges::count(script.warnings, WarningKind::opening_without_lock, &WarningEvent::kind) ==
-        (is_later_served ? 1 : 0));
+TEST_CASE("A program stops waiting for an opening when the views have been missing for twice the time of a silence") {
+  Abandoned script;
+  const bool closes = GENERATE(false, true);
+  if (closes) script.close(0s, core::LateOpenings::await);
+  script.claims(0, {0, 1});
+  script.wait(2 * ConnectionOptions{}.silence - 1ms);
+  CHECK(script.session().busy());
+  script.wait(1ms);
+  CHECK_FALSE(script.session().busy());
+  CHECK(script.session().closed() == closes);
+}
+
+TEST_CASE("A client without views does not wait for an opening") {
+  Script script{GENERATE(nodes(1), watched_nodes(1))};
+  script.get(5);
+  const OnWire opening = script.expect(a_get);
+  script.close(0s, core::LateOpenings::await);
+  CHECK(script.cancelled(opening));
+  CHECK(script.session().closed());
+}
+
+TEST_CASE("The user's grace period limits the wait for an opening, also if it is not the shortest one") {
+  Abandoned script;
+  if (GENERATE(false, true)) script.close(0s, core::LateOpenings::await);
+  script.close(3s, core::LateOpenings::cancel);
+  script.wait_with_views(2s);
+  CHECK_FALSE(script.cancelled(script.opening));
+  script.wait(1s);
+  CHECK(script.cancelled(script.opening));
+  CHECK(script.session().closed());
 }
 
 }  // namespace norikv::core_session_opening_test

@@ -92,15 +92,13 @@ TEST_CASE("A stream that is refused the token does not keep requests to other no
 TEST_CASE("A wrong token fails an operation although each stream is refused sooner than the read of the lock") {
   Script script{with_tokens(watched_nodes(1)), 1, core::OwnKeys::used};
   const auto read = script.get(1);
-  for (int token = 0; token < 2; ++token) {
-    while (script.asked.empty()) script.wait(10ms);
-    script.give_token("wrong");
-    script.asked.clear();
-    const OnWire read_of_lock = script.expect(a_get);
-    while (!script.streaming(0)) script.wait(10ms);
-    script.end_stream(0, 16, "who are you?");
-    script.answer(read_of_lock, unauthenticated());
-    script.answer(script.expect(a_get), unauthenticated());
+  for (const TimePoint end = script.now() + 2s; read.pending() && script.now() < end; script.wait(10ms)) {
+    if (!script.asked.empty()) {
+      script.give_token("wrong");
+      script.asked.clear();
+    }
+    if (script.streaming(0)) script.end_stream(0, 16, "who are you?");
+    while (!script.quiet()) script.answer(script.expect(a_get), unauthenticated());
   }
   CHECK(read.failed_with(ErrorCode::unauthenticated));
 }

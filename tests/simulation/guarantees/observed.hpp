@@ -31,6 +31,7 @@ struct ServerRecord : testing::WriteFate {
   bool is_opening = false;  ///< It has begun to open its shard, and has not finished.
   /// When it began to open its shard, and when it finished or aborted that.
   std::optional<TimePoint> opening_began{}, opening_ended{};
+  bool is_opening_cancelled = false;  ///< The request has ended before its opening.
 
   /// Whether it is a write that others may have seen.
   [[nodiscard]] bool took_effect() const { return applied > 0 && !unseen; }

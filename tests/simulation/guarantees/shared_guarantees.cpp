@@ -62,7 +62,8 @@ std::shared_ptr<ServerRecord> SharedGuarantees::OfClient::on_call(const core::Ca
 void SharedGuarantees::OfClient::on_warning(const WarningEvent& event) {
   if (event.kind != WarningKind::opening_without_lock) return;
   if (may_write_) fail("without-lock", fmt::format("client {} may write, but has given up the lock", client_));
-  if (std::exchange(was_warned_, true)) fail("warning", fmt::format("client {} warns twice of the lock", client_));
+  if (std::exchange(warned_at_, all_.restarts_) == all_.restarts_)
+    fail("warning", fmt::format("client {} warns twice of the lock, without a restart in between", client_));
 }
 
 // --- own keys ---
@@ -119,6 +120,8 @@ void SharedGuarantees::check_openings() {
   std::vector<const Request*> openings;
   for (const Request& request : requests_) {
     if (request.record->opening_began) openings.push_back(&request);
+    if (request.record->is_opening_cancelled && !clients_[request.client].was_killed_)
+      return fail("opening-cancelled", fmt::format("client {} cancels the opening by {}", request.client, request.key));
   }
   std::ranges::stable_sort(openings, {}, [](const Request* each) { return *each->record->opening_began; });
   std::map<std::uint32_t, std::vector<const Request*>> earlier;  // by shard

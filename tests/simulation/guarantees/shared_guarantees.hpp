@@ -53,8 +53,9 @@ class SharedGuarantees {
     const bool may_write_;
     const std::optional<std::uint32_t> number_;  // of shards, as its user has given it
     std::deque<Asked> asked_;
-    std::string owner_field_;  // of the values that it writes to the lock
-    bool was_warned_ = false;
+    std::string owner_field_;               // of the values that it writes to the lock
+    std::optional<std::size_t> warned_at_;  // how many restarts there had been
+    bool was_killed_ = false;
     std::map<TimePoint, TimePoint> freezes_;  // from their beginning to their end
   };
 
@@ -65,12 +66,15 @@ class SharedGuarantees {
   }
   /// The lock records this number, which the server had before a restart.
   void set_former_number(std::uint32_t shards) { former_number_ = shards; }
+  void on_kill(std::size_t client) { clients_[client].was_killed_ = true; }
+  void on_restart() { ++restarts_; }
   void on_freeze(std::size_t client, Duration time);
   /// The client was closed while the server was running, and its last requests have been served since.
   void check_lock_is_left(std::size_t client, const std::optional<std::string>& lock);
   /// The keys that the client has written to measure offsets.
   [[nodiscard]] std::set<std::string> measuring_keys(std::size_t client) const;
   void check_is_removed(std::size_t client, const std::string& key, const std::optional<std::string>& value);
+  /// No shard is opened twice at once, and only a client that is killed cancels an opening.
   void check_openings();
   void fail(std::string check, std::string detail);
 
@@ -89,6 +93,7 @@ class SharedGuarantees {
   std::map<std::uint32_t, std::set<std::string>> measuring_keys_;  // by shard
   std::set<std::uint32_t> updated_shards_;
   std::optional<std::uint32_t> former_number_;
+  std::size_t restarts_ = 0;
   std::optional<Violation> violation_;
 };
 

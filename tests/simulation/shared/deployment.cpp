@@ -131,7 +131,7 @@ void Deployment::close(Program& program) {
     if (program.state != Program::State::running) return;
     program.state = Program::State::closing;
     program.closed_at = now();
-    program.host.close(scenario_.options.timeout);
+    program.host.close(scenario_.options.timeout, core::LateOpenings::await);
   });
 }
 
@@ -155,6 +155,7 @@ void Deployment::kill(Program& program) {
   if (program.state == Program::State::ended) return;
   trace_("client {} is killed", program.index);
   calm_since_ = std::max(calm_since_, now());
+  guarantees_.on_kill(program.index);
   end(program);
 }
 
@@ -171,7 +172,10 @@ void Deployment::restart_server(Duration down) {
   for (Program& program : programs_) {
     if (program.state != Program::State::ended) program.host.network().reset(0);
   }
-  agenda_.after(down, [this] { servers_.restart(0); });
+  agenda_.after(down, [this] {
+    servers_.restart(0);
+    guarantees_.on_restart();
+  });
 }
 
 // --- time ---
@@ -204,7 +208,7 @@ void Deployment::pass(Duration time) {
 void Deployment::finish() {
   pass(std::max(calm_since_, now()) - now());
   for (Program& program : programs_) close(program);
-  await(scenario_.options.timeout + 2s, "the clients to close", [this] {
+  await(scenario_.options.timeout + scenario_.cluster.opening + 2s, "the clients to close", [this] {
     return std::ranges::all_of(programs_, [](const Program& each) { return each.state == Program::State::ended; });
   });
   guarantees_.check_openings();

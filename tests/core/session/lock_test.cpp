@@ -1,0 +1,157 @@
+// What a session does if it can't read or write the lock for openings.
+#include <algorithm>
+
+#include "support/session_script.hpp"
+#include "util/own_keys.hpp"
+
+namespace norikv::core_session_lock_test {
+
+using namespace std::chrono_literals;
+using namespace norikv::test;
+
+namespace {
+
+ClientOptions with_lock(std::size_t addresses = 1) {
+  ClientOptions options = watched_nodes(addresses);
+  options.writes.confirm = Confirm::always;
+  return options;
+}
+
+bool is_of_lock(const OnWire& request) { return request.payload->contains(util::lock_key); }
+
+Answer denial() { return status(7, "not this key"); }
+
+/// The lock of another client, which has renewed it so many times.
+Answer held(int writes) {
+  return found("version=1;state=held;owner=other;write=" + std::to_string(writes) + ";shards=16;");
+}
+
+struct Locking : Script {
+  explicit Locking(const ClientOptions& options = with_lock()) : Script(options, 1, core::OwnKeys::used) {}
+
+  /// Answers each request for the lock in this way, for so long or until there is another request, which it returns.
+  std::optional<OnWire> answer_lock(const Answer& with, Duration time) {
+    for (const TimePoint end = now() + time; now() < end; wait(10ms)) {
+      while (!quiet()) {
+        OnWire request = expect(a_get);
+        if (!is_of_lock(request)) return request;
+        answer(request, with);
+      }
+    }
+    return std::nullopt;
+  }
+  /// Reads a key of this closed shard, whose request must go without the lock, and answers that.
+  void open_without_lock(std::uint32_t shard, const Answer& with = missing()) {
+    get(shard);
+    const std::optional<OnWire> opening = answer_lock(denial(), 2s);
+    REQUIRE(opening);
+    answer(*opening, with);
+  }
+  [[nodiscard]] std::ptrdiff_t warned() const {
+    return std::ranges::count(warnings, WarningKind::opening_without_lock, &WarningEvent::kind);
+  }
+};
+
+}  // namespace
+
+TEST_CASE("A client that may not write the lock opens no shard after the first view of a server, which lists none") {
+  Locking script;
+  script.claims(0, {});
+  const auto read = script.get(1);
+  script.answer(script.expect(a_get), found("version=1;state=free;shards=16;"));
+  script.wait(10ms);
+  script.answer(script.expect(a_put), status(7, "only reads are allowed"));
+  CHECK(script.quiet());
+  CHECK(read.pending());
+  CHECK(script.warned() == 0);
+}
+
+TEST_CASE("One rejected read of the lock sends no waiting operation") {
+  Locking script;
+  script.claims(0, {0});
+  script.get(1);
+  script.answer(script.expect(a_get), GENERATE(status(16, "try again"), denial()));
+  CHECK_FALSE(script.answer_lock(held(1), 1s));
+}
+
+TEST_CASE("Behind a proxy that denies the lock and the topology stream a read succeeds, also if that begins later") {
+  Locking script;
+  const bool was_readable = GENERATE(false, true);
+  if (was_readable) {
+    script.claims(0, {0});
+    const auto earlier = script.get(1);
+    script.answer(script.expect(a_get), held(1));
+    script.cancel(earlier);
+  }
+  script.end_stream(0, 7, "not this method");
+  const TimePoint began = script.now();
+  script.open_without_lock(2);
+  CHECK(script.submitted().back().succeeded());
+  CHECK(script.now() - began <= (was_readable ? 1300ms : 110ms));
+  CHECK(script.warned() == 1);
+}
+
+TEST_CASE("A client warns once of openings without the lock, and again after the lock has worked or after a restart") {
+  Locking script;
+  script.claims(0, {0});
+  script.open_without_lock(1);
+  script.open_without_lock(2);
+  CHECK(script.warned() == 1);
+
+  if (GENERATE(false, true)) {
+    script.wait(2500ms);
+    const auto read = script.get(3);
+    script.answer(script.expect(a_get), held(1));
+    script.cancel(read);
+  } else {
+    script.end_stream(0);
+    while (!script.streaming(0)) script.wait(10ms);
+  }
+  script.claims(0, {0});
+  script.open_without_lock(4);
+  CHECK(script.warned() == 2);
+}
+
+TEST_CASE("A client does not warn if the proxy rejects its request for the shard too") {
+  Locking script;
+  script.claims(0, {0});
+  script.open_without_lock(1, denial());
+  CHECK(script.submitted().back().failed_with(ErrorCode::permission_denied));
+  CHECK(script.warned() == 0);
+}
+
+TEST_CASE("A client with two addresses of one server warns too") {
+  Locking script{with_lock(2)};
+  for (const std::size_t node : {0U, 1U}) script.show(node, view_of(0, 1, {0}));
+  script.open_without_lock(1);
+  CHECK(script.warned() == 1);
+}
+
+TEST_CASE("The time without a token does not count against the lock") {
+  Locking script{with_tokens(with_lock())};
+  script.give_token("first", 200ms);
+  script.asked.clear();
+  script.claims(0, {0});
+  script.get(1, {.timeout = 1min});
+  REQUIRE_FALSE(script.answer_lock(held(1), 250ms));
+  for (int second = 0; second < 3; ++second) {
+    script.wait(1s);
+    script.claims(0, {0});
+  }
+  CHECK(script.session().locks_openings());
+  script.give_token("second");
+  CHECK_FALSE(script.answer_lock(held(2), 500ms));
+}
+
+TEST_CASE("After a new token a client that has bypassed the lock reads it before its next opening") {
+  Locking script{with_tokens(with_lock())};
+  script.give_token("expired");
+  script.claims(0, {0});
+  script.asked.clear();
+  script.open_without_lock(1, status(16, "the token has expired"));
+  while (script.asked.empty()) script.wait(10ms);
+  script.give_token("valid");
+  CHECK_FALSE(script.answer_lock(held(1), 1s));
+}
+
+}  // namespace norikv::core_session_lock_test
