@@ -9,6 +9,7 @@
 
 #include "cli/arguments/arguments.hpp"
 #include "cli/commands/commands.hpp"
+#include "cli/commands/work.hpp"
 #include "cli/output/output.hpp"
 
 namespace {
@@ -21,9 +22,7 @@ std::optional<std::string> variable(const char* name) {
 }
 
 int finish(const Failure& failure, Format format) {
-  // A reader that has closed the pipe needs no message; some commands have already printed their problems.
-  if (failure.name != "broken_pipe" && !failure.message.empty())
-    write_stderr(format == Format::json ? to_json(failure) : to_line(failure));
+  print_failure(failure, format);
   return static_cast<int>(failure.exit_code);
 }
 

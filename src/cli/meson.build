@@ -32,7 +32,7 @@ norikv_command = executable('norikv',
         'commands/import_command.cpp',
         'commands/many_keys_commands.cpp', 'commands/verify_command.cpp', 'commands/warm_command.cpp', 'commands/work.cpp',
         'commands/warnings.cpp', 'commands/bench_keys.cpp', 'commands/disk_warning.cpp', 'commands/list_check.cpp',
-        'commands/open_shards.cpp',
+        'commands/open_shards.cpp', 'commands/closing.cpp',
         testing_enabled ? 'commands/serve_command.cpp' : 'commands/no_serve_command.cpp'),
   dependencies: [norikv_cli_parts_dep, threads_dep], cpp_args: subproject_args, override_options: layer_options, install: true,
   install_rpath: fs.is_absolute(libdir) ? libdir : origin / '..' / libdir)

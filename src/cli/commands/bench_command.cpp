@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "cli/commands/bench_keys.hpp"
+#include "cli/commands/closing.hpp"
 #include "cli/commands/commands.hpp"
 #include "cli/commands/connect.hpp"
 #include "cli/commands/load.hpp"
@@ -93,19 +94,16 @@ std::string load_status(const Load& load, Clock::duration passed, const Bench& b
                      grouped(static_cast<std::uint64_t>(rate)), grouped(load.failed()));
 }
 
-Outcome<void> measure(const Bench& bench, BenchKeys chosen, Format format) {
-  Stop stop;
-  Outcome<Client> client = connect(bench.target, options_of(bench));
-  if (!client) return tl::unexpected(std::move(client.error()));
+Outcome<void> measure(const Bench& bench, BenchKeys chosen, Client& client, Stop& stop, Format format) {
   // A wrong number of shards or lost writes invalidate the results. They are printed at the end, below the progress.
-  const Warnings warnings{*client, bench.target, format};
+  const Warnings warnings{client, bench.target, format};
   stop.listen();
-  Outcome<void> filled = fill(*client, bench, chosen.keys, stop);
+  Outcome<void> filled = fill(client, bench, chosen.keys, stop);
   // The note would only distract from the error of a server that has never answered.
   if (!chosen.note.empty() && (filled || chosen.proven_shards)) write_note(chosen.note, format);
   if (!filled || stop.requested()) return filled;
 
-  Load load(*client, bench, std::move(chosen.keys), stop);
+  Load load(client, bench, std::move(chosen.keys), stop);
   const auto began = Clock::now();
   auto last_time = began;
   std::uint64_t last_count = 0;
@@ -129,7 +127,7 @@ Outcome<void> run(const Bench& bench, Format format) {
   if (!target) return tl::unexpected(std::move(target.error()));
   Bench adjusted = bench;
   adjusted.target = std::move(*target);
-  BenchKeys chosen = choose_keys(adjusted);
+  BenchKeys chosen = choose_keys(adjusted, format);
   if (chosen.proven_shards) adjusted.target = with_proven_shards(adjusted.target, *chosen.proven_shards, format);
   if (!chosen.note.empty()) {
     // The numbers in these keys have more digits, which must not take an entry beyond the limit.
@@ -137,7 +135,10 @@ Outcome<void> run(const Bench& bench, Format format) {
         options_of(bench).limits.entry_bytes - bench.target.base.key_prefix.size() - chosen.keys.back().size();
     adjusted.value_bytes = std::min(bench.value_bytes, static_cast<std::uint32_t>(room));
   }
-  return measure(adjusted, std::move(chosen), format);
+  Stop stop;
+  Outcome<Client> client = connect(adjusted.target, options_of(adjusted));
+  if (!client) return tl::unexpected(std::move(client.error()));
+  return close_client(*client, stop, measure(adjusted, std::move(chosen), *client, stop, format), format);
 }
 
 }  // namespace norikv::cli

@@ -4,12 +4,14 @@
 #include <chrono>
 #include <optional>
 #include <thread>
+#include <tuple>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include <norikv/routing.hpp>
 
+#include "cli/commands/closing.hpp"
 #include "cli/commands/connect.hpp"
 #include "cli/commands/open_shards.hpp"
 
@@ -57,6 +59,16 @@ bool is_credible(const Target& target, const ServerShards& server) {
   return *target.shards > 1 && server.open->size() == *target.shards && *server.open->rbegin() + 1 == *target.shards;
 }
 
+std::optional<std::uint32_t> try_count_shards(const Target& target, Format format) {
+  std::optional<std::uint32_t> proven;
+  const Target counter = for_counting(target);
+  std::ignore = with_client(counter, counter.base, format, [&](Client& client, const Stop& stop) {
+    if (const Outcome<std::uint32_t> count = count_shards(client, target, target.timeout, stop)) proven = *count;
+    return Outcome<void>{};
+  });
+  return proven;
+}
+
 template <class Predicate>
 std::vector<std::string> numbered_keys(const Bench& bench, Predicate is_wanted) {
   std::vector<std::string> keys;
@@ -91,7 +103,7 @@ BenchKeys keys_in_few_shards(const Bench& bench, const ServerShards& server) {
 
 }  // namespace
 
-BenchKeys choose_keys(const Bench& bench) {
+BenchKeys choose_keys(const Bench& bench, Format format) {
   if (bench.allow_many) return plain_keys(bench);
   Target target = bench.target;
   target.base.connection.transport = bench.transport;
@@ -102,7 +114,7 @@ BenchKeys choose_keys(const Bench& bench) {
   if (is_credible(target, server)) {
     server.count = target.shards;
   } else if (server.open && server.has_all_views) {
-    if (const Outcome<std::uint32_t> count = count_shards(target, target.timeout)) proven = *count;
+    proven = try_count_shards(target, format);
     server.count = proven;
     if (auto opened = read_views(target).open) server.open->merge(*opened);
   }

@@ -1,14 +1,17 @@
 #include "cli/commands/connect.hpp"
 
 #include <algorithm>
-#include <future>
 #include <string>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include <norikv/future.hpp>
+
 #include "cli/arguments/parse.hpp"
 #include "cli/arguments/token_file.hpp"
+#include "cli/commands/client_access.hpp"
+#include "cli/commands/closing.hpp"
 #include "cli/commands/work.hpp"
 #include "cli/output/output.hpp"
 
@@ -53,19 +56,23 @@ Outcome<Target> with_reusable_token(Target target) {
   return target;
 }
 
-Outcome<std::uint32_t> count_shards(const Target& target, Duration timeout) {
-  ClientOptions options = options_for(target, target.base);
-  return Client::find_total_shards(std::move(options), {.timeout = std::max(timeout, ConnectOptions{}.timeout)})
-      .map_error([&target](const Error& error) { return search_failure(error, target); });
+Target for_counting(Target target) {
+  target.shards.reset();
+  target.base.pin_shards = false;
+  target.base.key_prefix.clear();
+  return target;
 }
 
-Outcome<void> await_server(const Target& target) {
-  std::promise<Result<void>> ready;
-  std::future<Result<void>> result = ready.get_future();
-  Outcome<Client> client = connect(target);
-  if (!client) return tl::unexpected(std::move(client.error()));
-  client->wait_ready({}, [&](Result<void> answered) { ready.set_value(std::move(answered)); });
-  return result.get().map_error([&target](Error error) {
+Outcome<std::uint32_t> count_shards(Client& client, const Target& target, Duration timeout, const Stop& stop) {
+  Scope scope;
+  const ConnectOptions how{.timeout = std::max(timeout, ConnectOptions{}.timeout), .scope = scope};
+  return result_of(detail::CommandAccess::count_shards(client, how), stop).map_error([&target](const Error& error) {
+    return search_failure(error, target);
+  });
+}
+
+Outcome<void> await_server(Client& client, const Target& target, const Stop& stop) {
+  return result_of(future::wait_ready(client), stop).map_error([&target](Error error) {
     if (error.code == ErrorCode::deadline_exceeded) error.code = ErrorCode::unavailable;
     error.message += "; can't find the number of shards";
     return search_failure(error, target);
@@ -92,6 +99,7 @@ Outcome<Client> connect(const Target& target, ClientOptions options) {
   if (!resolved) return tl::unexpected(std::move(resolved.error()));
   Result<Client> made = Client::create(options_for(*resolved, std::move(options)));
   if (!made) return tl::unexpected(client_failure(std::move(made.error()), target));
+  detail::CommandAccess::expect_program_to_stay(*made);
   return std::move(*made);
 }
 

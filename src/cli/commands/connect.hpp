@@ -4,6 +4,7 @@
 
 #include "cli/arguments/invocation.hpp"
 #include "cli/commands/commands.hpp"
+#include "cli/commands/stop.hpp"
 #include "cli/output/failure.hpp"
 
 namespace norikv::cli {
@@ -15,12 +16,17 @@ namespace norikv::cli {
 /// can be read only once. Fails if the token is unreadable or invalid.
 [[nodiscard]] Outcome<Target> with_reusable_token(Target target);
 
-/// Finds the number of shards, whatever number the target has. The search may take `timeout`, and at least a minute.
-/// The target must be a result of `with_reusable_token`.
-[[nodiscard]] Outcome<std::uint32_t> count_shards(const Target& target, Duration timeout);
+/// The target without what would disturb a count of the shards.
+[[nodiscard]] Target for_counting(Target target);
 
-/// Waits until a node answers. The search for the number of shards would wait for longer than --timeout.
-[[nodiscard]] Outcome<void> await_server(const Target& target);
+/// Finds the number of shards with a client of a target `for_counting`. The search may take `timeout`, and at least a
+/// minute. Throws after a stop signal.
+[[nodiscard]] Outcome<std::uint32_t> count_shards(Client& client, const Target& target, Duration timeout,
+                                                  const Stop& stop);
+
+/// Waits until a node answers. The search for the number of shards would wait for longer than --timeout. Throws after a
+/// stop signal.
+[[nodiscard]] Outcome<void> await_server(Client& client, const Target& target, const Stop& stop);
 
 /// Pins `proven`, a result of `count_shards`, and tells the user if the given number is another.
 [[nodiscard]] Target with_proven_shards(Target target, std::uint32_t proven, Format format);

@@ -5,6 +5,7 @@
 #include <norikv/future.hpp>
 
 #include "cli/arguments/parse.hpp"
+#include "cli/commands/closing.hpp"
 #include "cli/commands/commands.hpp"
 #include "cli/commands/connect.hpp"
 #include "cli/commands/work.hpp"
@@ -46,41 +47,42 @@ Outcome<void> run(const Put& put, Format format) {
     return tl::unexpected(std::move(*too_large));
   }
   const TimePoint deadline = deadline_of(put.target);
-  Outcome<Client> client = connect(put.target, options_for_writes(put.target, put.allow_large));
-  if (!client) return tl::unexpected(std::move(client.error()));
-  const auto written = future::put(*client, put.key, *value, options_of(put, deadline)).get();
-  if (!written) return tl::unexpected(client_failure(written.error(), put.target));
-  return write_stdout(format == Format::json ? version_json(put.key, written->version)
-                                             : to_text(written->version) + '\n');
+  const auto store = [&](Client& client, const Stop& stop) -> Outcome<void> {
+    const auto written = result_of(future::put(client, put.key, *value, options_of(put, deadline)), stop);
+    if (!written) return tl::unexpected(client_failure(written.error(), put.target));
+    return write_stdout(format == Format::json ? version_json(put.key, written->version)
+                                               : to_text(written->version) + '\n');
+  };
+  return with_client(put.target, options_for_writes(put.target, put.allow_large), format, store);
 }
 
 Outcome<void> run(const Get& get, Format format) {
   GetOptions options;
   options.deadline = deadline_of(get.target);
-  Outcome<Client> client = connect(get.target);
-  if (!client) return tl::unexpected(std::move(client.error()));
   options.consistency = get.consistency;
-  const auto found = future::get(*client, get.key, options).get();
-  if (!found) return tl::unexpected(client_failure(found.error(), get.target));
-  if (!*found) return tl::unexpected(missing_key_failure());
-  const Entry& entry = **found;
-  if (format == Format::json) return write_stdout(to_json(get.key, entry) + '\n');
-  if (!stdout_is_terminal()) return write_stdout(entry.value);
-  return write_stdout(util::escaped(entry.value, {.kept = "\t\n"}) + '\n');
+  return with_client(get.target, get.target.base, format, [&](Client& client, const Stop& stop) -> Outcome<void> {
+    const auto found = result_of(future::get(client, get.key, options), stop);
+    if (!found) return tl::unexpected(client_failure(found.error(), get.target));
+    if (!*found) return tl::unexpected(missing_key_failure());
+    const Entry& entry = **found;
+    if (format == Format::json) return write_stdout(to_json(get.key, entry) + '\n');
+    if (!stdout_is_terminal()) return write_stdout(entry.value);
+    return write_stdout(util::escaped(entry.value, {.kept = "\t\n"}) + '\n');
+  });
 }
 
 Outcome<void> run(const Del& del, Format format) {
   RemoveOptions options;
   options.deadline = deadline_of(del.target);
   options.repeatable = del.repeatable;
-  Outcome<Client> client = connect(del.target);
-  if (!client) return tl::unexpected(std::move(client.error()));
-  const auto removed = future::remove(*client, del.key, options).get();
-  if (!removed) return tl::unexpected(client_failure(removed.error(), del.target));
-  PaddedKeys padded;
-  padded.add({del.key, {}});
-  if (const auto note = padded.note("was not removed")) write_note(note->message, format);
-  return format == Format::json ? write_stdout(version_json(del.key, removed->version)) : Outcome<void>{};
+  return with_client(del.target, del.target.base, format, [&](Client& client, const Stop& stop) -> Outcome<void> {
+    const auto removed = result_of(future::remove(client, del.key, options), stop);
+    if (!removed) return tl::unexpected(client_failure(removed.error(), del.target));
+    PaddedKeys padded;
+    padded.add({del.key, {}});
+    if (const auto note = padded.note("was not removed")) write_note(note->message, format);
+    return format == Format::json ? write_stdout(version_json(del.key, removed->version)) : Outcome<void>{};
+  });
 }
 
 }  // namespace norikv::cli

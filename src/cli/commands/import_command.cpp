@@ -83,7 +83,7 @@ Outcome<void> run(const Import& import, Format format) {
   Outcome<Client> client = connect(import.target, options_for_writes(import.target, import.allow_large));
   if (!client) return tl::unexpected(std::move(client.error()));
   work.begin_with(*client, import.target);
-  return attempt([&] { load_file(import, *client, input, work); });
+  return work.end_with(*client, attempt([&] { load_file(import, *client, input, work); }));
 }
 
 }  // namespace norikv::cli

@@ -39,16 +39,15 @@ Outcome<void> with_keys(const Target& target, const KeyList& keys, Format format
       return index < keys.given.size() ? std::optional{Record{keys.given[index++], {}}} : std::nullopt;
     };
     RecordSource source{next, keys.given.size()};
-    return use(*client, source, nullptr, work);
+    return work.end_with(*client, use(*client, source, nullptr, work));
   }
   EntryFile input{std::move(*file), *keys.file, work};
   RecordSource source{[&input] { return input.next(); }};
   input.on_idle = [&source] {
     if (source.on_idle) source.on_idle();
   };
-  return attempt([&] { source.total = input.check_if_regular(); }).and_then([&] {
-    return use(*client, source, &input, work);
-  });
+  const Outcome<void> checked = attempt([&] { source.total = input.check_if_regular(); });
+  return work.end_with(*client, checked ? use(*client, source, &input, work) : checked);
 }
 
 void print_entry(const std::string& key, const Entry& entry, Work& work) {

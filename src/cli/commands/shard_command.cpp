@@ -5,6 +5,7 @@
 #include <norikv/routing.hpp>
 
 #include "cli/arguments/parse.hpp"
+#include "cli/commands/closing.hpp"
 #include "cli/commands/commands.hpp"
 #include "cli/commands/connect.hpp"
 #include "cli/output/json.hpp"
@@ -33,13 +34,14 @@ Outcome<void> run(const Shard& shard, Format format) {
 }
 
 Outcome<void> run(const CountShards& count, Format format) {
-  const Outcome<Target> target = with_reusable_token(count.target);
-  if (!target) return tl::unexpected(target.error());
-  if (Outcome<void> ready = await_server(*target); !ready) return ready;
-  const Outcome<std::uint32_t> shards = count_shards(*target, target->timeout);
-  if (!shards) return tl::unexpected(shards.error());
-  return write_stdout(
-      (format == Format::json ? JsonObject{}.number("shards", *shards).str() : fmt::to_string(*shards)) + '\n');
+  const Target counter = for_counting(count.target);
+  return with_client(counter, counter.base, format, [&](Client& client, const Stop& stop) -> Outcome<void> {
+    if (Outcome<void> ready = await_server(client, count.target, stop); !ready) return ready;
+    const Outcome<std::uint32_t> shards = count_shards(client, count.target, count.target.timeout, stop);
+    if (!shards) return tl::unexpected(shards.error());
+    return write_stdout(
+        (format == Format::json ? JsonObject{}.number("shards", *shards).str() : fmt::to_string(*shards)) + '\n');
+  });
 }
 
 Outcome<void> run(const Show& show, Format /*format*/) { return write_stdout(show.text); }

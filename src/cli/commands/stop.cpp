@@ -21,7 +21,7 @@ namespace {
 
 // Global because the signal handler uses them.
 std::array<int, 2> wake_pipe{-1, -1};
-volatile std::sig_atomic_t stop_requested = 0;
+volatile std::sig_atomic_t stop_signal = 0;
 
 bool stops_on_hangup = false;
 
@@ -50,12 +50,19 @@ void poke() {
   errno = saved;
 }
 
+void terminate_by(int signal) {
+  (void)std::signal(signal, SIG_DFL);
+  (void)std::raise(signal);
+}
+
+bool is_ignored(int signal) {
+  struct sigaction inherited {};
+  return sigaction(signal, nullptr, &inherited) == 0 && inherited.sa_handler == SIG_IGN;
+}
+
 extern "C" void on_stop_signal(int signal) {
-  if (is_repeated(signal)) {
-    (void)std::signal(signal, SIG_DFL);
-    (void)std::raise(signal);
-  }
-  stop_requested = 1;
+  if (is_repeated(signal)) terminate_by(signal);
+  stop_signal = signal;
   poke();
 }
 
@@ -78,17 +85,17 @@ short closing_events() {
 
 }  // namespace
 
-Stop::Stop(Hangup hangup) {
-  struct sigaction inherited {};
-  stops_on_hangup =
-      hangup == Hangup::stops && sigaction(SIGHUP, nullptr, &inherited) == 0 && inherited.sa_handler != SIG_IGN;
+Stop::Stop(Hangup hangup, Ignored ignored) {
+  stops_on_hangup = hangup == Hangup::stops && !is_ignored(SIGHUP);
   mask_stop_signals(SIG_BLOCK);
   if (::pipe(wake_pipe.data()) == 0) {
     for (const int end : wake_pipe) platform::prepare_descriptor(end);
   }
   struct sigaction action {};
   action.sa_handler = on_stop_signal;  // no SA_RESTART: the signal must interrupt a blocked write
-  for (const int signal : stop_signals) (void)sigaction(signal, &action, nullptr);
+  for (const int signal : stop_signals) {
+    if (ignored == Ignored::are_handled || !is_ignored(signal)) (void)sigaction(signal, &action, nullptr);
+  }
   if (stops_on_hangup) (void)sigaction(SIGHUP, &action, nullptr);
 }
 
@@ -104,7 +111,11 @@ Stop::~Stop() {
 
 void Stop::listen() { mask_stop_signals(SIG_UNBLOCK); }
 
-bool Stop::requested() const { return stop_requested != 0; }
+bool Stop::requested() const { return stop_signal != 0; }
+
+void Stop::terminate_if_requested() const {
+  if (requested()) terminate_by(stop_signal);
+}
 
 void Stop::wake() const { poke(); }
 

@@ -12,9 +12,11 @@ namespace norikv::cli {
 class Stop {
  public:
   enum class Hangup : bool { terminates, stops };
+  /// A shell makes its background jobs ignore SIGINT.
+  enum class Ignored : bool { are_handled, stay_ignored };
 
   /// With `Hangup::stops`, SIGHUP is a stop signal too, unless it is ignored, as under nohup.
-  explicit Stop(Hangup hangup = Hangup::terminates);
+  explicit Stop(Hangup hangup = Hangup::terminates, Ignored ignored = Ignored::are_handled);
   ~Stop();
   Stop(const Stop&) = delete;
   Stop& operator=(const Stop&) = delete;
@@ -23,6 +25,8 @@ class Stop {
   void listen();
 
   [[nodiscard]] bool requested() const;
+  /// Lets the signal that has come, if any, terminate the process.
+  void terminate_if_requested() const;
 
   /// Makes the current or next `wait` return. [any thread]
   void wake() const;

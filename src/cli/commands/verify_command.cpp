@@ -77,7 +77,7 @@ Outcome<void> run(const Verify& verify, Format format) {
   Outcome<Client> client = connect(verify.target);
   if (!client) return tl::unexpected(std::move(client.error()));
   work.begin_with(*client, verify.target);
-  return compare(verify, *client, input, work);
+  return work.end_with(*client, compare(verify, *client, input, work));
 }
 
 }  // namespace norikv::cli

@@ -73,19 +73,20 @@ Outcome<Views> await_nodes(const Target& target) {
 }
 
 /// The target with the number of shards to open: the server's own if it sends views, otherwise the given one.
-Outcome<Target> with_shards_to_open(const Target& target, Views views, Format format) {
+Target with_shards_to_open(const Target& target, Views views, Client& client, Work& work, Format format) {
   if (views == Views::sent) {
-    return count_shards(target, std::min(target.timeout, max_duration / openings_of_search) * openings_of_search)
-        .map([&](std::uint32_t proven) { return with_proven_shards(target, proven, format); });
+    const Duration timeout = std::min(target.timeout, max_duration / openings_of_search) * openings_of_search;
+    Outcome<std::uint32_t> proven = count_shards(client, target, timeout, work.stop());
+    if (!proven) throw std::move(proven.error());
+    return with_proven_shards(target, *proven, format);
   }
   if (!target.shards) {
-    return tl::unexpected(Failure{ExitCode::unreachable, std::string{to_string(ErrorCode::unavailable)},
-                                  "can't find the number of shards, because no node sends topology views: check any "
-                                  "proxy, or give the number with --shards"});
+    throw Failure{ExitCode::unreachable, std::string{to_string(ErrorCode::unavailable)},
+                  "can't find the number of shards, because no node sends topology views: check any proxy, or give "
+                  "the number with --shards"};
   }
-  write_note(fmt::format("no node sends topology views, so the number of shards is taken from {} and not checked",
-                         target.shards_source),
-             format);
+  work.tell(fmt::format("no node sends topology views, so the number of shards is taken from {} and not checked",
+                        target.shards_source));
   return target;
 }
 
@@ -119,26 +120,19 @@ void await_full_view(const Target& target, const Client& client, Work& work) {
   }
 }
 
-Outcome<void> open_all(const Target& target, Views views, Format format) {
-  Work work{format};
+void open_all(const Target& target, Views views, Client& client, Work& work) {
   work.tell(cost_text(*target.shards));
-  ClientOptions options = target.base;
-  // A read that is repeated while the server opens its shard would open that shard again.
-  options.retry.attempt_timeout = target.timeout;
-  Outcome<Client> client = connect(target, std::move(options));
-  if (!client) return tl::unexpected(std::move(client.error()));
-  work.begin_with(*client, target);
   std::uint64_t opened = 0;
   const Outcome<void> outcome = attempt([&] {
-    open_shards(target, views, *client, opened, work);
-    if (views == Views::sent) await_full_view(target, *client, work);
+    open_shards(target, views, client, opened, work);
+    if (views == Views::sent) await_full_view(target, client, work);
   });
   JsonObject json;
   json.number("open", opened).number("shards", *target.shards).raw("seconds", seconds_text(work.passed()));
   const std::string text = fmt::format("Opened {} of {} {}.", grouped(opened), counted(*target.shards, "shard"),
                                        pace_text(opened, work.passed()));
   const Outcome<void> printed = attempt([&] { work.print((work.prints_json() ? json.str() : text) + '\n'); });
-  return outcome ? printed : outcome;
+  if (!outcome || !printed) throw Failure{outcome ? printed.error() : outcome.error()};
 }
 
 }  // namespace
@@ -146,9 +140,10 @@ Outcome<void> open_all(const Target& target, Views views, Format format) {
 Outcome<void> run(const Warm& warm, Format format) {
   const auto is_too_many = [&warm](std::uint32_t shards) { return shards > max_shards_unasked && !warm.allow_many; };
   const auto refusal = [](ExitCode code, std::uint32_t shards) {
-    return tl::unexpected(Failure{code, "usage", cost_text(shards) + ": pass --allow-many to do it"});
+    return Failure{code, "usage", cost_text(shards) + ": pass --allow-many to do it"};
   };
-  if (warm.target.shards && is_too_many(*warm.target.shards)) return refusal(ExitCode::usage, *warm.target.shards);
+  if (warm.target.shards && is_too_many(*warm.target.shards))
+    return tl::unexpected(refusal(ExitCode::usage, *warm.target.shards));
   Outcome<Target> target = with_reusable_token(warm.target);
   if (!target) return tl::unexpected(std::move(target.error()));
   write_note(
@@ -157,10 +152,19 @@ Outcome<void> run(const Warm& warm, Format format) {
       format);
   const Outcome<Views> views = await_nodes(*target);
   if (!views) return tl::unexpected(views.error());
-  target = with_shards_to_open(*target, *views, format);
-  if (!target) return tl::unexpected(std::move(target.error()));
-  if (is_too_many(*target->shards)) return refusal(ExitCode::other, *target->shards);
-  return open_all(*target, *views, format);
+
+  Work work{format};
+  Target of_client = *views == Views::sent ? for_counting(*target) : *target;
+  // A read that is repeated while the server opens its shard would open that shard again.
+  of_client.base.retry.attempt_timeout = target->timeout;
+  Outcome<Client> client = connect(of_client);
+  if (!client) return tl::unexpected(std::move(client.error()));
+  work.begin_with(*client, *target);
+  return work.end_with(*client, attempt([&] {
+    const Target counted_target = with_shards_to_open(*target, *views, *client, work, format);
+    if (is_too_many(*counted_target.shards)) throw refusal(ExitCode::other, *counted_target.shards);
+    open_all(counted_target, *views, *client, work);
+  }));
 }
 
 }  // namespace norikv::cli

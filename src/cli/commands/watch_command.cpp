@@ -8,6 +8,7 @@
 #include <norikv/client.hpp>
 #include <norikv/watch.hpp>
 
+#include "cli/commands/closing.hpp"
 #include "cli/commands/commands.hpp"
 #include "cli/commands/connect.hpp"
 #include "cli/commands/stop.hpp"
@@ -79,7 +80,7 @@ Outcome<void> run(const WatchKey& watch, Format format) {
   };
   const Subscription changes = client->watch(watch.key, {.interval = watch.interval}).subscribe(print);
   stop.listen();
-  return print_until_stopped(stop, lines);
+  return close_client(*client, stop, print_until_stopped(stop, lines), format);
 }
 
 Outcome<void> run(const Watch& watch, Format format) {
@@ -100,7 +101,7 @@ Outcome<void> run(const Watch& watch, Format format) {
     lines.push({json ? to_json(event, latest) : to_line(event), false});
   });
   stop.listen();
-  return print_until_stopped(stop, lines);
+  return close_client(*client, stop, print_until_stopped(stop, lines), format);
 }
 
 }  // namespace norikv::cli

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cli/arguments/parse.hpp"
+#include "cli/commands/closing.hpp"
 #include "cli/output/output.hpp"
 
 namespace norikv::cli {
@@ -11,6 +12,12 @@ namespace norikv::cli {
 void Work::begin_with(Client& client, const Target& target) {
   warnings_.emplace(client, target, format_);
   stop_.listen();
+}
+
+Outcome<void> Work::end_with(Client& client, Outcome<void> outcome) {
+  print_warnings();
+  hide_bar();
+  return close_client(client, stop_, std::move(outcome), format_);
 }
 
 void Work::start(std::string label, std::function<Progress()> progress) {
@@ -85,6 +92,12 @@ void Work::hide_bar() {
 
 void write_note(const std::string& note, Format format) {
   write_stderr(format == Format::json ? JsonObject{}.text("note", note).str() : "norikv: " + note);
+}
+
+void print_failure(const Failure& failure, Format format) {
+  // A reader that has closed the pipe needs no message; some commands have already printed their problems.
+  if (failure.name != "broken_pipe" && !failure.message.empty())
+    write_stderr(format == Format::json ? to_json(failure) : to_line(failure));
 }
 
 Failure interruption() { return {ExitCode::other, "interrupted", "interrupted"}; }

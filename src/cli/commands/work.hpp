@@ -29,6 +29,9 @@ class Work {
   /// Call it once the client exists. Its warnings go to stderr from now on, and the stop signals are received.
   void begin_with(Client& client, const Target& target);
 
+  /// `close_client`, after what is left to print.
+  [[nodiscard]] Outcome<void> end_with(Client& client, Outcome<void> outcome);
+
   /// Begins a stage, with a bar and a clock of its own. `progress` is called whenever the bar is drawn.
   void start(std::string label, std::function<Progress()> progress);
   [[nodiscard]] Duration passed() const { return TimePoint::clock::now() - started_; }
@@ -81,6 +84,8 @@ class Work {
 
 /// Like `Work::tell`, for a command that shows no bar yet.
 void write_note(const std::string& note, Format format);
+
+void print_failure(const Failure& failure, Format format);
 
 [[nodiscard]] Failure interruption();
 

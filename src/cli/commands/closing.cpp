@@ -1,0 +1,53 @@
+#include "cli/commands/closing.hpp"
+
+#include <utility>
+
+#include "cli/commands/client_access.hpp"
+#include "cli/commands/connect.hpp"
+
+namespace norikv::cli {
+namespace {
+
+/// A new shard opens in less time, and needs no explanation.
+constexpr Duration longest_silent_wait = std::chrono::seconds{1};
+
+}  // namespace
+
+Outcome<void> close_client(Client& client, const Stop& stop, Outcome<void> outcome, Format format) {
+  if (!outcome) {
+    print_failure(outcome.error(), format);
+    outcome.error().message.clear();
+  }
+  const std::future<void> closed = detail::CommandAccess::close_after_turn(client);
+  const TimePoint explain_at = TimePoint::clock::now() + longest_silent_wait;
+  bool has_ended_turn = false;
+  bool has_explained = false;
+  do {
+    if (stop.requested() && !std::exchange(has_ended_turn, true))
+      client.close({.grace = Duration{0}, .await_openings = true});
+    const bool is_noticed = has_ended_turn || TimePoint::clock::now() >= explain_at;
+    if (has_explained || !is_noticed || !detail::CommandAccess::awaits_openings(client)) continue;
+    has_explained = true;
+    write_note(
+        "waiting for the server to open a shard, because cancelling that can damage its data; only a second Ctrl-C "
+        "ends the command sooner",
+        format);
+  } while (closed.wait_for(signal_check_interval) != std::future_status::ready);
+  return outcome;
+}
+
+Outcome<void> with_client(const Target& target, ClientOptions options, Format format,
+                          const std::function<Outcome<void>(Client&, const Stop&)>& use) {
+  Outcome<Client> client = connect(target, std::move(options));
+  if (!client) return tl::unexpected(std::move(client.error()));
+  Stop stop{Stop::Hangup::stops, Stop::Ignored::stay_ignored};
+  stop.listen();
+  Outcome<void> outcome = attempt([&] {
+    if (Outcome<void> used = use(*client, stop); !used) throw std::move(used.error());
+  });
+  outcome = close_client(*client, stop, stop.requested() ? Outcome<void>{} : std::move(outcome), format);
+  stop.terminate_if_requested();
+  return outcome;
+}
+
+}  // namespace norikv::cli
