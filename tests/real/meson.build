@@ -7,6 +7,8 @@ real_delayed_caller = executable('delayed_caller', 'caller.cpp', 'slow_cancel.cp
   export_dynamic: true, override_options: test_options, dependencies: [norikv_dep, threads_dep, dependency('dl')])
 real_recorder = executable('recorder', 'recorder.cpp', build_by_default: false, override_options: test_options,
   dependencies: [norikv_testing_package_dep, threads_dep])
+real_one_get = executable('one_get', 'one_get.cpp', build_by_default: false, override_options: test_options,
+  dependencies: [norikv_dep, uv_dep, threads_dep])
 real_env = {'NORIKV_TEST_BUILD': meson.project_build_root()}
 real_programs = [real_host, real_caller, norikv_command]
 
@@ -31,6 +33,9 @@ endforeach
 test('real command and Node', python, args: files('programs_test.py'),
   env: real_env + {'NORIKV_TEST_ADDON': node_enabled ? node_addon.full_path() : ''},
   depends: real_programs + (node_enabled ? [node_addon] : []), suite: ['real', 'long'], timeout: 300)
+test('real replays', python, args: files('replays_test.py'),
+  env: real_env + {'NORIKV_TEST_ADDON': node_enabled ? node_addon.full_path() : ''},
+  depends: real_programs + real_one_get + (node_enabled ? [node_addon] : []), suite: ['real', 'long'], timeout: 300)
 test('real several clients', python, args: files('several_clients_test.py'), env: real_env, depends: real_programs,
   suite: ['real', 'long'], timeout: 300)
 test('real shard count', python, args: files('shards_test.py'), env: real_env, depends: real_programs,

@@ -67,15 +67,6 @@ class Node(Case):
         self.assertEqual(caller.call("get", KEY_OF_SHARD_1), ("ok", "kept"))
         self.assertEqual(server.openings(), {1: 1})
 
-    def test_exit(self):
-        """an opening does not keep the program running"""
-        server = self.use(killed_server())
-        caller = self.client(server)
-        with server.slow_opening(1):
-            caller.start("get", KEY_OF_SHARD_1)
-            caller.process.stdin.close()
-            self.assertEqual(caller.process.wait(20), 0)  # the call takes 5 s, the opening request may run for 60
-
     def test_own_server(self):
         """norikv/testing starts the server, connect finds its shards, and what putMany has stored outlasts a restart"""
         subprocess.run(["node", Path(__file__).with_name("own_server.cjs"), self.package / "dist"], check=True)

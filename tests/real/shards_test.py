@@ -15,6 +15,7 @@ class Shards(Case):
         print(f"{server.shards} shards, {state}: {time.monotonic() - began:.1f} s, opened {sorted(opened)}", file=sys.stderr)
         self.assertEqual(int(found), server.shards)
         self.assertLessEqual(set(opened.values()), {1})
+        self.assertNotIn("dropped without", server.log())
         if server.shards <= 32 and state == "new":
             self.assertEqual(set(opened), set(range(1, server.shards)))
         if server.shards == 1024:
@@ -27,11 +28,9 @@ class Shards(Case):
             with self.subTest(shards=shards), real_server(shards) as server:
                 created = self.check(server, "new")
                 server.do("restart")
-                # Many replays at once can be slow, and the command then does not wait for the other shards.
+                # After a slow opening the command starts no other, so it may leave some shards closed.
                 reopened = self.check(server, "restarted")
                 self.assertLessEqual(set(reopened), set(created))
-                if shards <= 4:
-                    self.assertEqual(reopened, created)
 
     def store(self, server: Server, prefix: str, options: dict[str, object], warnings: str) -> None:
         with client(server, **options) as writer:
