@@ -384,6 +384,47 @@ class Data(Case):
         self.put("stdin", "-", stdin=value)
         self.assert_run(value, *self.norikv("get", "stdin"))
 
+    def test_ambiguous_value(self):
+        """after --, the value - is refused, and stdin and the old value stay as they are"""
+        self.put("ambiguous", "old")
+        for words in (["--", "ambiguous", "-"], ["ambiguous", "--", "-"]):
+            self.assert_failure(2, "--literal to store it or --stdin", *self.norikv("put", *words), stdin=b"input")
+        with tempfile.TemporaryFile() as lines:
+            lines.write(b"the next line of a loop")
+            lines.seek(0)
+            subprocess.run([norikv, *self.norikv("put", "--", "ambiguous", "-")], stdin=lines, capture_output=True,
+                           timeout=LIMIT)
+            self.assertEqual(lines.read(), b"the next line of a loop")
+        self.assert_run(b"old", *self.norikv("get", "ambiguous"))
+
+    def test_explained_value(self):
+        """--literal and --stdin say where the value is, and a key - needs neither"""
+        for words, stdin, stored in ((["--literal", "--", "-", "-"], b"input", b"-"),
+                                     (["--stdin", "--", "-", "-"], b"with a dash", b"with a dash"),
+                                     (["--stdin", "--", "-"], b"without one", b"without one"),
+                                     (["--", "-", "text"], b"input", b"text")):
+            self.put(*words, stdin=stdin)
+            self.assert_run(stored, *self.norikv("get", "--", "-"))
+
+    def test_contradicting_value(self):
+        """put needs exactly one source of its value"""
+        for text, words in (("VALUE is required, or --stdin", ["k"]), ("give one of them", ["--stdin", "k", "v"]),
+                            ("can't be combined", ["--stdin", "--literal", "k", "-"])):
+            self.assert_failure(2, text, *self.norikv("put", *words))
+
+    def test_ambiguous_file(self):
+        """after --, the file - is refused"""
+        for words in (["import"], ["verify"], ["get", "--keys"], ["del", "--keys"]):
+            self.assert_failure(2, "write ./- for a file", *self.norikv(*words, "--", "-"))
+
+    def test_limit_in_help(self):
+        """the help of put names the largest entry that it stores"""
+        limit = re.search(rb"VALUE +Up to (\d+) bytes together with KEY", run("help", "put")[1])
+        self.assertIsNotNone(limit)
+        value = b"v" * (int(limit[1]) - len("limit"))
+        self.put("limit", "-", stdin=value)
+        self.assert_failure(2, "--allow-large", *self.norikv("put", "limit", "-"), stdin=value + b"v")
+
     def test_largest_value(self):
         """stdin may bring 1 MiB and not a byte more, if large values are allowed"""
         value = b"\0" * (1024 * 1024)

@@ -8,6 +8,12 @@
 namespace norikv::cli {
 namespace {
 
+/// A script writes "--" to pass text that it does not know. If a "-" there read stdin, it could take the input of the
+/// script's own loop.
+bool is_ambiguous_dash(const CLI::Option* option) {
+  return given(option) == "-" && follows_double_dash(option->results().back());
+}
+
 /// The options that describe a file. Without `value_field` only its keys are read.
 struct FileOptions {
   const CLI::Option* file = nullptr;
@@ -60,6 +66,8 @@ struct FileOptions {
   }
 
   [[nodiscard]] InputOptions take(const Target& target) const {
+    if (is_ambiguous_dash(file))
+      throw UsageError{"the FILE - is ambiguous after --: write ./- for a file, or leave out -- to read stdin"};
     InputOptions input{*given(file)};
     if (const auto text = given(format)) input.format = checked("--format", parse_file_format(*text));
     if (const auto text = given(encoding)) input.encoding = checked("--encoding", parse_encoding(*text));
@@ -101,6 +109,35 @@ struct FileOptions {
   }
 };
 
+/// The VALUE of `put`, and the flags that say what "-" means.
+struct ValueOptions {
+  const CLI::Option* value = nullptr;
+  const CLI::Option* literal = nullptr;
+  const CLI::Option* from_stdin = nullptr;
+
+  static ValueOptions add(CLI::App& app) {
+    const std::string help = fmt::format("Up to {} bytes together with KEY; - reads stdin", LimitOptions{}.entry_bytes);
+    return {add_text(app, "VALUE", "", help), add_flag(app, "--literal", "Store VALUE as it is, even if it is -"),
+            add_flag(app, "--stdin", "Read the value from stdin; VALUE is left out, or is -")};
+  }
+
+  /// Empty if the value comes from stdin.
+  [[nodiscard]] std::optional<std::string> take() const {
+    std::optional<std::string> text = given(value);
+    if (is_given(from_stdin)) {
+      if (is_given(literal)) throw UsageError{"--stdin can't be combined with --literal"};
+      if (text && text != "-") throw UsageError{"VALUE and --stdin: give one of them"};
+      return std::nullopt;
+    }
+    if (!text) throw UsageError{"put: VALUE is required, or --stdin (see norikv put --help)"};
+    if (text != "-" || is_given(literal)) return text;
+    if (is_ambiguous_dash(value))
+      throw UsageError{
+          "the VALUE - is ambiguous after --: before --, add --literal to store it or --stdin to read stdin"};
+    return std::nullopt;
+  }
+};
+
 /// --ttl, and the flag that it needs.
 struct TtlOptions {
   const CLI::Option* ttl = nullptr;
@@ -129,8 +166,7 @@ struct TtlOptions {
 Subcommand put_entry(CLI::App& program) {
   CLI::App& app = add_command(program, "put", "Store a value", help::put_more);
   const CLI::Option* key = add_text(app, "KEY", "", "Up to 1024 bytes")->required();
-  const CLI::Option* value = add_text(app, "VALUE", "", "Up to 1 MiB; - reads stdin, even after --")->required();
-  const CLI::Option* literal = add_flag(app, "--literal", "Store VALUE as it is, even if it is -");
+  const ValueOptions value = ValueOptions::add(app);
   const CLI::Option* large = add_allow_large(app);
   const TtlOptions ttl = TtlOptions::add(app, "Time to live; needs --unenforced, see below");
   const CLI::Option* condition = add_text(app, "--if-version", "T:I", "Write only if the key has this version");
@@ -140,8 +176,7 @@ Subcommand put_entry(CLI::App& program) {
   const CLI::Option* repeatable = add_repeatable(app);
   const SharedOptions own = SharedOptions::all(app);
   return {&app, own, [=](const Settings& settings) -> Command {
-            Put put{settings.target(own), *given(key), given(value), {}, {}, given(token), is_given(large)};
-            if (put.value == "-" && !is_given(literal)) put.value.reset();
+            Put put{settings.target(own), *given(key), value.take(), {}, {}, given(token), is_given(large)};
             put.ttl = ttl.take();
             if (const auto text = given(condition)) put.if_version = checked("--if-version", parse_version(*text));
             if (put.idempotency_key == "") throw UsageError{"--idempotency-key: must not be empty"};

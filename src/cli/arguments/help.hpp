@@ -44,8 +44,13 @@ whose name ends in _base64: "value_base64" instead of "value".)";
 inline constexpr const char* put_more = R"(Prints the new version as TERM:INDEX.
 --json: {"key":"k","version":"0:7"}
 
-A script that passes values which it does not know needs --literal, or a value - reads its stdin:
+After --, the VALUE - is refused, unless --literal or --stdin says what it means. In a script that
+does not know its keys and values, write one of these:
   norikv put --literal -- "$key" "$value"
+  norikv put --stdin -- "$key" < "$file"
+
+With --allow-large, the value may have up to 1 MiB. NoriKV 0.1.0 accepts such an entry, but can't
+open its shard after a restart.
 
 --if-version takes the version from `get --json`. NoriKV 0.1.0 compares and writes in two steps:
 such a write, or one with --if-absent, can overwrite what another program stores at the same moment.

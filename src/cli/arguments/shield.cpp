@@ -7,11 +7,13 @@ namespace norikv::cli {
 namespace {
 
 constexpr char mark = '=';
+/// Begins the mark of a word that follows "--".
+constexpr std::string_view mark_after_options = "=--";
 
 bool is_option(std::string_view word) { return word.size() > 1 && word.front() == '-'; }
 
-std::string marked(const std::string& text, std::size_t position) {
-  return mark + std::to_string(position) + mark + text;
+std::string marked(const std::string& text, std::size_t position, std::string_view start = {&mark, 1}) {
+  return std::string{start} + std::to_string(position) + mark + text;
 }
 
 /// Marks the value in "--name=value".
@@ -36,7 +38,9 @@ Shielded shield(const std::vector<std::string>& arguments, const std::vector<std
       text_follows = std::find(takes_text.begin(), takes_text.end(), word) != takes_text.end();
       shielded.words.push_back(shield_option(word, position));
       continue;
-    } else if (shielded.command.empty() && !text_follows && !options_ended) {
+    } else if (options_ended) {
+      shielded.words.push_back(marked(word, position, mark_after_options));
+    } else if (shielded.command.empty() && !text_follows) {
       shielded.command = word;
       shielded.words.push_back(word);
     } else {
@@ -52,5 +56,7 @@ std::string unshield(std::string_view word) {
   if (!word.empty() && word.front() == mark) word.remove_prefix(word.find(mark, 1) + 1);
   return std::string{word};
 }
+
+bool follows_double_dash(std::string_view word) { return word.starts_with(mark_after_options); }
 
 }  // namespace norikv::cli

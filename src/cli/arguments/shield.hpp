@@ -7,7 +7,7 @@
 
 // Escapes arguments for CLI11, which interprets some of them ("{}" and "[a,b]" are lists, "++" ends a subcommand). Keys
 // and values may be any text, so every word other than an option name or the subcommand is prefixed with a mark.
-// The mark contains the position of the word, which tells equal words apart.
+// The mark contains the position of the word, which tells equal words apart, and says whether it follows "--".
 namespace norikv::cli {
 
 /// The command line to pass to CLI11: same order, values marked, "--" applied and removed.
@@ -24,5 +24,8 @@ struct Shielded {
 
 /// Removes the mark.
 [[nodiscard]] std::string unshield(std::string_view word);
+
+/// Whether a marked word was given after "--".
+[[nodiscard]] bool follows_double_dash(std::string_view word);
 
 }  // namespace norikv::cli

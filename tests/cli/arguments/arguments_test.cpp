@@ -268,7 +268,7 @@ TEST_CASE("put without options has no conditions") {
 
 TEST_CASE("the value - means stdin") {
   CHECK_FALSE(parsed<Put>({"put", "k", "-"}).value);
-  CHECK_FALSE(parsed<Put>({"put", "k", "--", "-"}).value);
+  CHECK_FALSE(parsed<Put>({"put", "k", "-", "--"}).value);
   CHECK(parsed<Put>({"put", "-", "v"}).key == "-");
 }
 
