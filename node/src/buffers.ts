@@ -1,27 +1,20 @@
 import type { Bytes } from './options';
 
-let warnedOfDetached = false;
-
-/** A detached array is not refused, because Node also detaches an add-on's empty buffer if its pointer is null. */
-export function warnIfDetached(name: string, bytes: Bytes): void {
-  if (typeof bytes === 'string' || bytes.length > 0 || warnedOfDetached || hasMemory(bytes)) return;
-  warnedOfDetached = true;
-  const message = `${name} is a Uint8Array whose buffer is already detached or has shrunk, so it counts as empty; ` +
-    'if it had content, copy it with Buffer.from(bytes) while it still has its memory';
-  process.emitWarning(message, { type: 'NorikvWarning', code: 'NORIKV_DETACHED_BUFFER' });
-}
-
-/** The methods of an array without memory throw. `ArrayBuffer.detached` would miss a buffer that has shrunk. */
-function hasMemory(bytes: Uint8Array): boolean {
+/** Whether the array has lost its memory. `ArrayBuffer.detached` would miss a buffer that has shrunk. */
+export function isDetached(bytes: Uint8Array): boolean {
+  if (bytes.length > 0) return false;
   try {
-    bytes.keys();
-    return true;
-  } catch {
+    bytes.keys();  // The methods of an array without memory throw.
     return false;
+  } catch {
+    return true;
   }
 }
 
-/** Bytes that stay the same when the program refills, resizes or detaches its array. */
+/**
+ * Bytes that stay the same when the program refills, resizes or detaches its array. An array that is already detached
+ * is returned as it is, because its copy would pass for an empty one.
+ */
 export function copy(bytes: Bytes): Bytes {
-  return typeof bytes === 'string' ? bytes : Buffer.from(bytes);
+  return typeof bytes === 'string' || isDetached(bytes) ? bytes : Buffer.from(bytes);
 }

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import { isUint8Array } from 'node:util/types';
 
-import { copy, warnIfDetached } from './buffers';
+import { copy, isDetached } from './buffers';
 import { invalid, NorikvError, unsent } from './errors';
 import type {
   Backoff, Bytes, ClientOptions, GetOptions, IndexOptions, PutManyOptions, PutOptions, ReadOptions, RemoveManyOptions,
@@ -212,8 +212,16 @@ export function checkBytes(name: string, value: unknown, advice = 'toWellFormed(
   if (!isBytes(value)) throw wrongType(name, 'a string or a Uint8Array', value);
   if (typeof value === 'string' && loneSurrogate.test(value))
     throw typeError(`${name} must not contain half of a surrogate pair; ${advice}`);
-  warnIfDetached(name, value);
+  checkNotDetached(name, value);
   return value;
+}
+
+/** Throws for an array that has lost its memory. Node also detaches an add-on's empty buffer if its pointer is null. */
+export function checkNotDetached(name: string, value: unknown): void {
+  if (typeof value === 'string' || !isUint8Array(value) || !isDetached(value)) return;
+  throw typeError(`${name} must not be a Uint8Array whose buffer is detached or has shrunk; copy it with ` +
+    "Buffer.from(bytes) before it loses its memory. An add-on's empty buffer looks the same: in that case, pass " +
+    'bytes.length > 0 ? bytes : Buffer.alloc(0)');
 }
 
 /** Returns a copy of a key. Throws for anything else. */

@@ -241,7 +241,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   watchKey(key: Bytes, options: WithEncoding<WatchKeyOptions> = {}, ...more: unknown[]): Loop<KeyEvent<unknown>> {
     checkNoCallback('watchKey', 'watchKey(key)', [options, ...more]);
     // The iterator reports an invalid key, but it starts only at the first `next()`.
-    const ownKey = isUint8Array(key) ? copyKey(key) : key;
+    const ownKey = isUint8Array(key) ? copy(key) : key;
     return endingAtOnce((ended) => watchKey(this.#events, this.#codec, ownKey, options, ended));
   }
 

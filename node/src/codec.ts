@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import { inspect } from 'node:util';
 import { isArrayBufferView, isBoxedPrimitive, isDate, isMap, isNumberObject, isSet } from 'node:util/types';
 
-import { checkBytes, isBytes, kindOf, typeError, wrongType } from './checks';
+import { checkBytes, checkNotDetached, isBytes, kindOf, typeError, wrongType } from './checks';
 import { invalid } from './errors';
 import { hasInexactNumber } from './json_numbers';
 import type { Bytes, DefaultEncoding } from './options';
@@ -61,14 +61,26 @@ function lossError(key: Bytes, problem: string): Error {
 
 function jsonText(name: string, value: unknown): string {
   const text = JSON.stringify(value, function (this: Record<string, unknown>, property, part: unknown) {
+    // The `toJSON` of a detached Buffer has already returned an empty one.
+    if (isEmptyBufferJson(part)) checkNotDetached(placeOf(property, name), this[property]);
     // The `toJSON` of an invalid Date has already returned null.
     const isInvalidDate = part === null && isDate(this[property]);
     if (!isInvalidDate && !isLostInJson(part, Array.isArray(this))) return part;
-    const place = property === '' ? name : `the property ${quoted(property)} in ${name}`;
+    const place = placeOf(property, name);
     throw isInvalidDate ? typeError(`${place} must be ${representable}, not an invalid Date`) : wrongType(place, representable, part);
   });
   if (text === undefined) throw wrongType(name, representable, value);
   return text;
+}
+
+function isEmptyBufferJson(part: unknown): boolean {
+  if (typeof part !== 'object' || part === null) return false;
+  const json = part as { type?: unknown; data?: unknown[] };
+  return json.type === 'Buffer' && json.data?.length === 0;
+}
+
+function placeOf(property: string, name: string): string {
+  return property === '' ? name : `the property ${quoted(property)} in ${name}`;
 }
 
 function plainBytes(name: string, value: unknown): Bytes {

@@ -1,6 +1,5 @@
 import { defaultAuthorities } from './authorities';
-import { warnIfDetached } from './buffers';
-import { checkOptions, isBytes, kindOf, wrongType } from './checks';
+import { checkNotDetached, checkOptions, kindOf, wrongType } from './checks';
 import type { WithEncoding } from './codec';
 import { invalid, isError } from './errors';
 import type { NativeOptions } from './native';
@@ -58,7 +57,7 @@ function nativeOptions(options: WithEncoding<Partial<ClientOptions>>, url?: stri
   if (url !== undefined && options.nodes !== undefined) throw invalid('a client takes a URL or nodes, not both');
   const { nodes = [], totalShards, pinShards, timeout, maxEntrySize, keyPrefix, allowPlaintextToken } = options;
   const { retry, repeatable, combineWrites, failFast, maxQueuedCalls, maxQueuedBytes, encoding } = options;
-  if (isBytes(keyPrefix)) warnIfDetached('keyPrefix', keyPrefix);
+  checkNotDetached('keyPrefix', keyPrefix);
   return {
     url,
     nodes: typeof nodes === 'string' ? [nodes] : nodes,
@@ -94,6 +93,9 @@ export function withWeakToken(options: NativeOptions): NativeOptions {
 function nativeTls(options: TlsOptions): NativeOptions['tls'] {
   checkOptions('tls', options);
   const { ca, cert, key, serverName } = options;
+  for (const [name, pems] of Object.entries({ ca, cert, key })) {
+    for (const pem of [pems].flat()) checkNotDetached(`tls.${name}`, pem);
+  }
   return {
     ca: ca === undefined ? undefined : [ca].flat().join('\n'),
     cert: cert?.toString(),

@@ -3,6 +3,7 @@ import type { Readable } from 'node:stream';
 import type { ReadableStream } from 'node:stream/web';
 import { isMap, isSet, isUint8Array } from 'node:util/types';
 
+import { isDetached } from './buffers';
 import { checkIterable, kindOf, typeError } from './checks';
 import type { Source } from './options';
 
@@ -60,6 +61,7 @@ function openWebStream(name: string, source: ReadableStream<unknown>): OpenSourc
 
 /** Whether the bytes are text with a line break. Other bytes may be a binary key. */
 function holdsLines(bytes: Uint8Array): boolean {
+  if (isDetached(bytes)) return false;  // It fails as an invalid entry.
   if (!bytes.includes(0x0a) || bytes.some((byte) => byte < 0x20 && ![0x09, 0x0a, 0x0d].includes(byte))) return false;
   try {
     // A chunk can end inside a character.

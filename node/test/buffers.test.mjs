@@ -189,21 +189,69 @@ test('a getter of a class may return null as the key prefix', async (t) => {
   assert.equal(await client.get('null prefix', { encoding: 'utf8' }), 'value');
 });
 
-test('a buffer that is detached before the call counts as empty, and only such a buffer causes one warning', async () => {
-  const { code, output } = await support.run(`
-    import { Client } from 'norikv';
-    const client = new Client({ ...JSON.parse(process.argv[2]), keyPrefix: 'before:', timeout: 60_000 });
-    process.on('warning', ({ code, message }) => console.log(code, /detached/.test(message)));
-    await client.put('empty', new Uint8Array());
-    await client.put('empty', await client.get('empty'));
-    console.log('no warning yet');
-    const gone = new Uint8Array(4);
-    structuredClone(gone.buffer, { transfer: [gone.buffer] });
-    await client.put('a', gone);
-    await client.putMany([['b', gone]]);
-    await client.update('c', () => gone);
-    await client.put(gone, 'empty key');
-    console.log(JSON.stringify(await client.getMany(['a', 'b', 'c', ''], { encoding: 'utf8' })));
-  `, options, ['--no-warnings']);
-  assert.deepEqual([code, output], [0, 'no warning yet\nNORIKV_DETACHED_BUFFER true\n["","","","empty key"]\n']);
+/** Buffers that have lost their memory: by a transfer, by the growth of WebAssembly's memory, and by shrinking. */
+function lostBuffers() {
+  const memory = new WebAssembly.Memory({ initial: 1 });
+  const resizable = new ArrayBuffer(8, { maxByteLength: 8 });
+  const buffers = [Buffer.alloc(4), Buffer.from(memory.buffer, 0, 4), Buffer.from(resizable, 4, 4)];
+  detach(buffers[0]);
+  memory.grow(1);
+  resizable.resize(2);
+  return buffers;
+}
+
+const refusedAsDetached = { name: 'TypeError', message: /detached.*Buffer\.from\(bytes\).*add-on's empty buffer/ };
+
+test('a value that is detached before the call is refused, and the old value stays', async (t) => {
+  const client = prefixed(t, 'lost value:');
+  const json = { encoding: 'json' };
+  await client.put('key', 'old');
+  for (const lost of lostBuffers()) {
+    await assert.rejects(client.put('key', lost), refusedAsDetached);
+    await assert.rejects(client.update('key', () => lost), refusedAsDetached);
+    await assert.rejects(client.put('key', lost, json), refusedAsDetached);
+    await assert.rejects(client.put('key', { picture: lost }, json), { name: 'TypeError', message: /'picture'.*detached/ });
+    const { result } = await support.failure(client.putMany([['key', lost], ['other', 'new']]));
+    assert.deepEqual([result.succeeded, result.failed[0].error.code], [1, 'INVALID_ARGUMENT']);
+    assert.match(result.failed[0].error.message, refusedAsDetached.message);
+  }
+  assert.equal(await client.get('key'), 'old');
+});
+
+test('a key that is detached before the call is refused, and is not the empty key', async (t) => {
+  const client = prefixed(t, 'lost key:');
+  await client.put('', 'old');
+  for (const lost of lostBuffers()) {
+    for (const call of [
+      client.get(lost), client.getEntry(lost), client.getMany([lost]), client.put(lost, 'new'), client.remove(lost),
+      client.update(lost, () => 'new'), client.watchKey(lost).next(),
+    ].map((pending) => assert.rejects(pending, refusedAsDetached))) await call;
+    assert.throws(() => client.shardOf(lost), refusedAsDetached);
+    for (const source of [[lost], ReadableStream.from([lost])]) {
+      const { result } = await support.failure(client.removeMany(source));
+      assert.match(result.failed[0].error.message, refusedAsDetached.message);
+      // A second try with the listed key must not remove the empty key either.
+      await assert.rejects(client.remove(result.failed[0].key), refusedAsDetached);
+    }
+  }
+  assert.equal(await client.get(''), 'old');
+});
+
+test('a key prefix or a certificate that is detached is refused', async () => {
+  for (const lost of lostBuffers()) {
+    const tls = [{ ca: lost }, { ca: [lost] }, { cert: lost }, { key: lost }];
+    for (const wrong of [{ keyPrefix: lost }, ...tls.map((each) => ({ tls: each }))]) {
+      assert.throws(() => new Client({ ...options, ...wrong }), refusedAsDetached);
+      await assert.rejects(Client.connect({ ...options, ...wrong }), refusedAsDetached);
+    }
+  }
+});
+
+test('an empty array is a value, also one that the client has returned', async (t) => {
+  const client = support.client(t, { ...options, keyPrefix: 'empty:' });
+  await client.put('a', new Uint8Array());
+  await client.put('b', await client.get('a'));
+  await client.update('b', (old) => old);
+  await client.put('c', [Buffer.alloc(0)], { encoding: 'json' });
+  assert.deepEqual(await client.getMany(['a', 'b', 'c'], { encoding: 'utf8' }), ['', '', '[{"type":"Buffer","data":[]}]']);
 });
