@@ -5,6 +5,7 @@ import type { Calls } from './calls';
 import { copyKey, isBytes, typeError, wrongType } from './checks';
 import type { Codec } from './codec';
 import { bound } from './context';
+import { milliseconds } from './durations';
 import { BulkError, type BulkResult, messageOf, NorikvError, toError, unsent } from './errors';
 import type { NativeBulkResult, Supply } from './native';
 import type { BulkProgress, Bytes, PutManyOptions, Source } from './options';
@@ -48,7 +49,8 @@ export class Bulk {
   }
 
   async run(calls: Calls): Promise<BulkResult> {
-    const { ttl, repeatable } = this.options;
+    const { repeatable } = this.options;
+    const ttl = milliseconds(this.options.ttl);
     const ask = bound((supply: Supply) => void this.#answer(supply));
     const progress = this.options.progress && bound((numbers: BulkProgress) => this.#report(numbers));
     const ended = await calls.run(calls.unlimited, '', 0, this.options, (timeout, id) =>

@@ -2,6 +2,7 @@ import { copy } from './buffers';
 import { Clock } from './clock';
 import type { Stats } from './cluster';
 import { detached } from './context';
+import { milliseconds } from './durations';
 import { cancelled, closed, type NativeError, type Outage, toError } from './errors';
 import { Call, Gate, type Host, type Start } from './gate';
 import { addon } from './load';
@@ -115,7 +116,7 @@ export class Calls implements Host {
       if (signal?.aborted) throw cancelled;
       return await new Promise<T>((resolve, reject) => {
         const id = signal === undefined ? 0 : this.#nextId();
-        const call = new Call(key, Buffer.byteLength(key) + size, timeout, id, start, resolve, reject);
+        const call = new Call(key, Buffer.byteLength(key) + size, milliseconds(timeout), id, start, resolve, reject);
         if (signal !== undefined)
           forget = onAbort(signal, () => (call.queue ? gate.withdraw(call, cancelled) : this.native.cancel(id)));
         gate.add(call);

@@ -2,6 +2,7 @@ import { inspect } from 'node:util';
 import { isUint8Array } from 'node:util/types';
 
 import { copy, isDetached } from './buffers';
+import { isDuration, milliseconds } from './durations';
 import { invalid, NorikvError, unsent } from './errors';
 import type {
   Backoff, Bytes, ClientOptions, GetOptions, IndexOptions, PutManyOptions, PutOptions, ReadOptions, RemoveManyOptions,
@@ -40,12 +41,14 @@ function group(name: string, rules: Record<string, Rule>): Rule {
   }];
 }
 
-const time: Rule = ['a positive number of milliseconds', (value) => typeof value === 'number' && value > 0];
+export const durationForms = 'milliseconds, or a Temporal.Duration without months and years';
+
+const time: Rule = [`a positive time (${durationForms})`, (value) => isDuration(value) && milliseconds(value) > 0];
 const count: Rule = ['a positive whole number', (value) => Number.isSafeInteger(value) && (value as number) > 0];
 const limit: Rule = ['a whole number from 0, or Infinity', (value) => typeof value === 'number' && value >= 0 && Math.floor(value) === value];
 const flag: Rule = ['true or false', (value) => typeof value === 'boolean'];
 const pem: Rule = ['a string or a Buffer', isPem];
-const timeOrZero: Rule = ['a number of milliseconds', (value) => typeof value === 'number' && value >= 0];
+const timeOrZero: Rule = [`zero or a positive time (${durationForms})`, (value) => isDuration(value) && milliseconds(value) >= 0];
 const totalShards = whole(1, 2 ** 20);
 const signal: Rule = ['an AbortSignal', (value) => isSignal(value as AbortSignal)];
 const encoding = oneOf('utf8', 'json', 'buffer');
@@ -148,7 +151,19 @@ export type CallName = keyof typeof rulesOf;
 export function checkOptions(call: CallName, options: object): void {
   if (typeof options === 'function') throw invalid(`${call} takes an object of options, and no callback`);
   if (typeof options !== 'object' || options === null || Symbol.iterator in options) throw mustBe('the options', 'an object', options);
-  check(call, rulesOf[call], options);
+  const rules = rulesOf[call];
+  if (Object.getPrototypeOf(options) !== Object.prototype) checkIsNoValue(rules, options);
+  check(call, rules, options);
+}
+
+/** Throws for an object such as a duration, a `Date` or a promise, which would otherwise pass as empty options. */
+function checkIsNoValue(rules: Record<string, Rule>, options: object): void {
+  const kind = kindOf(options);
+  if (kind === 'Object' || kind === 'Module') return;
+  const names = Object.keys(rules);
+  // A class of the program may have a tag of its own.
+  if (names.some((name) => name in options)) return;
+  throw invalid(`the options must be an object, not ${kind}; its properties can be ${names.join(', ')}`);
 }
 
 /** Throws unless a put has at most one condition, and that condition checks something. */

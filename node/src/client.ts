@@ -10,6 +10,7 @@ import {
 import type { ClientEvents, ClusterState, MemberEvent, Stats, TopologyEvent } from './cluster';
 import { Codec, type WithEncoding } from './codec';
 import { findTotalShards } from './connect';
+import { milliseconds } from './durations';
 import { endingAtOnce, type Loop } from './ending';
 import { type BulkResult, toError } from './errors';
 import { Events, hasUserListener } from './events';
@@ -127,7 +128,8 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
     checkOptions('put', options);
     checkTtl(options);
     checkCondition(options);
-    const { ttl, ifAbsent, ifVersion, idempotencyKey, repeatable } = options;
+    const { ifAbsent, ifVersion, idempotencyKey, repeatable } = options;
+    const ttl = milliseconds(options.ttl);
     const calls = this.#calls;
     const bytes = calls.hold(this.#codec.forCall(options).encode('value', value));
     // With `await`, a queued put would also keep `value`, which can be much larger than the bytes that the queue counts.
@@ -199,7 +201,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   async ready(options: ReadyOptions = {}): Promise<this> {
     checkOptions('ready', options);
     try {
-      await this.#calls.native.ready(options.timeout, options.allNodes ?? false);
+      await this.#calls.native.ready(milliseconds(options.timeout), options.allNodes ?? false);
     } catch (error) {
       throw toError(error);
     }
@@ -264,13 +266,13 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   }
 
   /**
-   * Rejects new calls, waits up to `grace` milliseconds (default 5000) for pending ones, and fails the rest with
+   * Rejects new calls, waits up to `grace` (default 5 s) for pending ones, and fails the rest with
    * `CLOSED`. May be called repeatedly; the grace period that expires first applies.
    */
   async close(options: CloseOptions = {}): Promise<void> {
     checkOptions('close', options);
     this.#closed ??= this.#calls.close().then(() => this.#events.close());
-    const grace = Math.min(options.grace ?? 5000, longestTimer);
+    const grace = Math.min(milliseconds(options.grace) ?? 5000, longestTimer);
     const timer = setTimeout(() => this.#calls.abandon(), grace);
     try {
       await this.#closed;

@@ -1,4 +1,5 @@
 import { detached } from './context';
+import { milliseconds } from './durations';
 import { cancelled, toError } from './errors';
 import { addon } from './load';
 import type { NativeOptions } from './native';
@@ -11,7 +12,7 @@ export async function findTotalShards(options: NativeOptions, { timeout, signal 
   try {
     if (signal?.aborted) throw cancelled;
     return await new Promise<number>((resolve, reject) => {
-      const cancel = detached(() => addon.findTotalShards(options, timeout, resolve, reject));
+      const cancel = detached(() => addon.findTotalShards(options, milliseconds(timeout), resolve, reject));
       forget = signal && onAbort(signal, () => {
         cancel();
         reject(cancelled);

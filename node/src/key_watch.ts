@@ -1,5 +1,6 @@
 import { checkOptions, copyKey } from './checks';
 import type { Codec, WithEncoding } from './codec';
+import { milliseconds } from './durations';
 import type { Loop } from './ending';
 import { type NativeError, type NorikvError, toError } from './errors';
 import type { Events } from './events';
@@ -36,7 +37,8 @@ export async function* watchKey(events: Events, clientCodec: Codec, givenKey: By
                                 options: WithEncoding<WatchKeyOptions>, ended: AbortSignal): Loop<KeyEvent<unknown>> {
   checkOptions('watchKey', options);
   const key = copyKey(givenKey);
-  const { interval, signal } = options;
+  const { signal } = options;
+  const interval = milliseconds(options.interval);
   const codec = clientCodec.forCall(options);
   const decoded = (entry: State) => entry && { ...entry, value: codec.decode(key, entry.value) };
   const event = (change: KeyEvent['change'], before: State, after: State, error?: unknown) =>

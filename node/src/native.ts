@@ -2,19 +2,26 @@ import type { ProcessVariable } from './authorities';
 import type { ClusterState, Stats } from './cluster';
 import type { NativeError, Outage } from './errors';
 import type {
-  Bytes, ClientOptions, DefaultEncoding, Entry, GetOptions, IndexOptions, PutManyOptions, SearchOptions, TlsOptions,
-  TokenReason, Version,
+  Bytes, ClientOptions, DefaultEncoding, Duration, Entry, GetOptions, IndexOptions, PutManyOptions, RetryOptions,
+  SearchOptions, TlsOptions, TokenReason, Version,
 } from './options';
 
 /** Bit flags for the result of a get. */
 export const asText = 1;
 export const withVersion = 2;
 
-export interface NativeOptions extends Omit<ClientOptions, 'nodes' | 'tls' | 'token'> {
+/** Options as the add-on takes them. It would ignore a `Temporal.Duration`. */
+export type InMilliseconds<Options> = {
+  [Name in keyof Options]: Duration extends Options[Name] ? number | undefined : InMilliseconds<Options[Name]>;
+};
+
+export interface NativeOptions extends Omit<ClientOptions, 'nodes' | 'tls' | 'token' | 'timeout' | 'retry'> {
   /** Replaces `nodes`. The other options override its parameters. */
   url: string | undefined;
   encoding: DefaultEncoding | undefined;
   nodes: readonly string[];
+  timeout: number | undefined;
+  retry: InMilliseconds<RetryOptions> | undefined;
   tls: Record<keyof TlsOptions, string | undefined> | false | undefined;
   /** Called if TLS is used, and no option or parameter names an authority. */
   defaultAuthorities: (variable: ProcessVariable) => string;
@@ -24,6 +31,11 @@ export interface NativeOptions extends Omit<ClientOptions, 'nodes' | 'tls' | 'to
 
 /** Answers a request for entries with keys and values in turn; `removeMany` ignores the values. Empty = the end. */
 export type Supply = (batch: Bytes[]) => void;
+
+interface NativeBulkOptions extends Pick<PutManyOptions, 'repeatable' | 'maxFailures' | 'progress'> {
+  timeout: number;
+  ttl: number | undefined;
+}
 
 export interface NativeBulkResult {
   succeeded: number;
@@ -60,8 +72,8 @@ export interface NativeClient {
   /** `change` returns the new value, or undefined to keep the entry. */
   update(key: Bytes, change: (entry: Entry | null) => Bytes | undefined, timeout: number, call: number,
          ttl: number | undefined, idempotencyKey: IdempotencyKey): Promise<Version | null>;
-  putMany(ask: (supply: Supply) => void, options: PutManyOptions, call: number): Promise<NativeBulkResult>;
-  removeMany(ask: (supply: Supply) => void, options: PutManyOptions, call: number): Promise<NativeBulkResult>;
+  putMany(ask: (supply: Supply) => void, options: NativeBulkOptions, call: number): Promise<NativeBulkResult>;
+  removeMany(ask: (supply: Supply) => void, options: NativeBulkOptions, call: number): Promise<NativeBulkResult>;
   vectors(request: VectorRequest, timeout: number, call: number): Promise<unknown>;
   ready(timeout: number | undefined, allNodes: boolean): Promise<unknown>;
   /** Null if all calls would wait. Asking sends nothing. */

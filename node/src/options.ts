@@ -3,6 +3,12 @@
 /** A key or a value: a string is stored as UTF-8. */
 export type Bytes = string | Uint8Array;
 
+/** Milliseconds, or a `Temporal.Duration` without months and years. A day counts as 24 hours. */
+export type Duration = number | TemporalDuration;
+
+/** `Temporal.Duration`, written so that a program also compiles if its `lib` lacks `Temporal`. */
+type TemporalDuration = typeof globalThis extends { Temporal: { Duration: { prototype: infer Type } } } ? Type : never;
+
 /** Identifies one state of a key. Compare it with `===`; there is no order. */
 export type Version = string & { readonly version: unique symbol };
 
@@ -26,16 +32,16 @@ export interface TlsOptions {
 /** Why a token is requested: there is none yet, it expires soon, or a node rejected it. */
 export type TokenReason = 'first' | 'expiring' | 'refused';
 
-/** A bearer token, optionally with the milliseconds until it expires. */
-export type Token = string | { token: string; expiresIn?: number | undefined };
+/** A bearer token, optionally with the time until it expires. */
+export type Token = string | { token: string; expiresIn?: Duration | undefined };
 
-/** Before the n-th retry the client waits a random time of up to `min(cap, base * 2 ** (n - 1))` milliseconds. */
+/** Before the n-th retry the client waits a random time of up to `min(cap, base * 2 ** (n - 1))`. */
 export interface Backoff {
-  base?: number | undefined;
-  cap?: number | undefined;
+  base?: Duration | undefined;
+  cap?: Duration | undefined;
 }
 
-/** When attempts are retried. Their number has no limit: the call's timeout ends them. Times are milliseconds. */
+/** When attempts are retried. Their number has no limit: the call's timeout ends them. Defaults are in milliseconds. */
 export interface RetryOptions {
   /** While a shard has no leader; default 20 to 250. */
   notLeader?: Backoff | undefined;
@@ -46,9 +52,9 @@ export interface RetryOptions {
   /** When the server is out of some resource; default 100 to 2000. */
   throttled?: Backoff | undefined;
   /** For each attempt that may be repeated; default 1000. */
-  attemptTimeout?: number | undefined;
+  attemptTimeout?: Duration | undefined;
   /** A `stale` or `bounded` read without an answer after this time is sent to a second node too; default 0 = never. */
-  hedgeAfter?: number | undefined;
+  hedgeAfter?: Duration | undefined;
   /** Limits the rate of retries; default 1024 at once and 512 per second. `perSecond: 0` = no limit. */
   budget?: { burst?: number | undefined; perSecond?: number | undefined } | undefined;
   /** After `failures` in a row (default 5; 0 = never) a node is avoided for the time `open` (default 250 to 5000). */
@@ -65,8 +71,8 @@ export interface ClientOptions {
   totalShards?: number | undefined;
   /** Routes by `totalShards`, or by `shards` in the URL, and never corrects it; needs one of them. */
   pinShards?: boolean | undefined;
-  /** Milliseconds for each call, retries included; default 5000. */
-  timeout?: number | undefined;
+  /** The time limit of each call, retries included; default 5 s. */
+  timeout?: Duration | undefined;
   /** Enables TLS; `true` uses the default CA certificates, which the README lists. */
   tls?: boolean | TlsOptions | undefined;
   /** Sent with every request. A function is called whenever another token is needed. */
@@ -107,13 +113,13 @@ export interface ClientOptions {
 export type UrlClientOptions = Omit<ClientOptions, 'nodes'>;
 
 export interface ConnectOptions {
-  /** Milliseconds for the whole search; default 60,000. */
-  timeout?: number | undefined;
+  /** The time limit of the whole search; default 60 s. */
+  timeout?: Duration | undefined;
   signal?: AbortSignal | undefined;
 }
 
 export interface ReadyOptions {
-  timeout?: number | undefined;
+  timeout?: Duration | undefined;
   allNodes?: boolean | undefined;
 }
 
@@ -123,20 +129,20 @@ export interface WatchOptions {
 }
 
 export interface WatchKeyOptions extends WatchOptions {
-  /** The most milliseconds between two polls; default 1000. */
-  interval?: number | undefined;
+  /** The longest time between two polls; default 1 s. */
+  interval?: Duration | undefined;
   /** Gives strings instead of Buffers. For `json`, see `JsonOptions`. */
   encoding?: 'utf8' | undefined;
 }
 
 export interface CloseOptions {
-  /** Milliseconds that pending calls get; default 5000. */
-  grace?: number | undefined;
+  /** The time that pending calls get; default 5 s. */
+  grace?: Duration | undefined;
 }
 
 export interface CallOptions {
-  /** Overrides the client's `timeout`, in milliseconds. Waiting in a queue that makes progress does not count. */
-  timeout?: number | undefined;
+  /** Overrides the client's `timeout`. Waiting in a queue that makes progress does not count. */
+  timeout?: Duration | undefined;
   /** Ends the call with an AbortError. A write that had been sent may still be applied. */
   signal?: AbortSignal | undefined;
 }
@@ -190,8 +196,8 @@ export interface RemoveOptions extends WriteOptions {
 }
 
 export interface TtlOptions {
-  /** Time to live in milliseconds. It needs `unenforced`, or the call fails with `NOT_SUPPORTED`. */
-  ttl?: number | undefined;
+  /** The time to live. It needs `unenforced`, or the call fails with `NOT_SUPPORTED`. */
+  ttl?: Duration | undefined;
   /**
    * Accepts that the server does not enforce `ttl`. NoriKV 0.1.0 forgets it at a restart and at every flush, about
    * every 30 s on an active shard. The key then stays forever, even if it had expired. Expiry can also uncover an older
@@ -228,8 +234,8 @@ export interface BulkProgress {
 }
 
 export interface RemoveManyOptions {
-  /** Milliseconds for each entry; overrides the client's `timeout`. */
-  timeout?: number | undefined;
+  /** The time limit of each entry; overrides the client's `timeout`. */
+  timeout?: Duration | undefined;
   /** Stops the call with a BulkError that has the code `CANCELLED`. */
   signal?: AbortSignal | undefined;
   /**

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
 import { checkOptions } from './checks';
+import { milliseconds } from './durations';
 import type { ClientOptions } from './options';
 import type { ServerOptions } from './testing_options';
 import { now, setTimeout } from './timers';
@@ -135,7 +136,7 @@ export async function startServer(options: ServerOptions = {}): Promise<Server> 
   requirePosix();
   const { command = process.env.NORIKV_SERVER, totalShards = 4, timeout = startTimeout } = options;
   if (!command) throw new Error('no server program: set `command` or NORIKV_SERVER to the path of norikv-server');
-  const server = new Server(command, timeout, await twoFreePorts(), totalShards);
+  const server = new Server(command, milliseconds(timeout), await twoFreePorts(), totalShards);
   try {
     await server.restart();
     await recordShards(server.httpAddress, totalShards);

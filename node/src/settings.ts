@@ -1,9 +1,10 @@
 import { defaultAuthorities } from './authorities';
-import { checkNotDetached, checkOptions, kindOf, wrongType } from './checks';
+import { checkNotDetached, checkOptions, durationForms, kindOf, wrongType } from './checks';
 import type { WithEncoding } from './codec';
+import { isDuration, milliseconds } from './durations';
 import { invalid, isError } from './errors';
-import type { NativeOptions } from './native';
-import type { ClientOptions, TlsOptions } from './options';
+import type { InMilliseconds, NativeOptions } from './native';
+import type { Backoff, ClientOptions, RetryOptions, TlsOptions } from './options';
 
 const urlForm = 'new Client(url, options)';
 
@@ -63,14 +64,14 @@ function nativeOptions(options: WithEncoding<Partial<ClientOptions>>, url?: stri
     nodes: typeof nodes === 'string' ? [nodes] : nodes,
     totalShards,
     pinShards,
-    timeout,
+    timeout: milliseconds(timeout),
     maxEntrySize,
     keyPrefix,
     tls: options.tls && nativeTls(options.tls === true ? {} : options.tls),
     defaultAuthorities,
     token: nativeToken(options.token),
     allowPlaintextToken,
-    retry,
+    retry: retry && nativeRetry(retry),
     repeatable,
     combineWrites,
     failFast,
@@ -88,6 +89,23 @@ export function withWeakToken(options: NativeOptions): NativeOptions {
   if (options.token === undefined) return options;
   const token = new WeakRef(options.token);
   return { ...options, token: (reason, answer) => token.deref()?.(reason, answer) };
+}
+
+function nativeRetry(retry: RetryOptions): InMilliseconds<RetryOptions> {
+  return {
+    notLeader: nativeBackoff(retry.notLeader),
+    unavailable: nativeBackoff(retry.unavailable),
+    ambiguous: nativeBackoff(retry.ambiguous),
+    throttled: nativeBackoff(retry.throttled),
+    attemptTimeout: milliseconds(retry.attemptTimeout),
+    hedgeAfter: milliseconds(retry.hedgeAfter),
+    budget: retry.budget,
+    breaker: { failures: retry.breaker?.failures, open: nativeBackoff(retry.breaker?.open) },
+  };
+}
+
+function nativeBackoff(backoff: Backoff | undefined): InMilliseconds<Backoff> {
+  return { base: milliseconds(backoff?.base), cap: milliseconds(backoff?.cap) };
 }
 
 function nativeTls(options: TlsOptions): NativeOptions['tls'] {
@@ -110,8 +128,9 @@ function nativeToken(token: ClientOptions['token']): NativeOptions['token'] {
     try {
       const given = typeof token === 'string' ? token : await token(reason);
       if (typeof given === 'string') answer(given);
-      else if (typeof given?.token === 'string') answer(given.token, given.expiresIn);
-      else answer(undefined, 'it must return a string or { token, expiresIn }');
+      else if (typeof given?.token !== 'string') answer(undefined, 'it must return a string or { token, expiresIn }');
+      else if (given.expiresIn === undefined || isDuration(given.expiresIn)) answer(given.token, milliseconds(given.expiresIn));
+      else answer(undefined, `expiresIn must be a time (${durationForms}), not this ${kindOf(given.expiresIn)}`);
     } catch (error) {
       answer(undefined, tokenFailure(error));
     }

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 
 import { checkOptions } from './checks';
+import { milliseconds } from './durations';
 import type { ClientOptions } from './options';
 import { requirePosix, startTimeout, urlsOf } from './server';
 import type { ServeOptions } from './testing_options';
@@ -45,7 +46,8 @@ function missingCommand(command: string, cause?: unknown): Error {
 export async function serve(options: ServeOptions = {}): Promise<Cluster> {
   checkOptions('serve', options);
   requirePosix();
-  const { nodes: count = 1, totalShards = 16, profile = 'replicated', command = defaultCommand(), timeout = startTimeout } = options;
+  const { nodes: count = 1, totalShards = 16, profile = 'replicated', command = defaultCommand() } = options;
+  const timeout = milliseconds(options.timeout) ?? startTimeout;
   const behaviour = profile === 'realistic' ? ['--profile', 'norikv', '--commit-delay'] : ['--profile', profile];
   const flags = ['serve', '--port', '0', '--nodes', `${count}`, '--shards', `${totalShards}`, ...behaviour,
     '--until-stdin-closes'];

@@ -1,3 +1,5 @@
+import type { Duration } from './options';
+
 export interface ServeOptions {
   /** How many nodes; default 1. */
   nodes?: number | undefined;
@@ -13,8 +15,8 @@ export interface ServeOptions {
   command?: string | undefined;
   /** More arguments of `norikv serve`. */
   arguments?: string[] | undefined;
-  /** Milliseconds that the start may take; default 60,000. */
-  timeout?: number | undefined;
+  /** How long the start may take; default 60 s. */
+  timeout?: Duration | undefined;
 }
 
 export interface ServerOptions {
@@ -22,8 +24,8 @@ export interface ServerOptions {
   command?: string | undefined;
   /** Default 4. NoriKV 0.1.0 reserves 256 MiB of disk space for each shard that is used. */
   totalShards?: number | undefined;
-  /** Milliseconds that a start may take; default 60,000. */
-  timeout?: number | undefined;
+  /** How long a start may take; default 60 s. */
+  timeout?: Duration | undefined;
   /** Accepted so that a test can pass the same options to `serve`. Any other value than 1 is an error. */
   nodes?: ServeOptions['nodes'];
   /** The same; any other value than `realistic` is an error. */

@@ -3,13 +3,15 @@ import type { Calls } from './calls';
 import { wrongType } from './checks';
 import type { Codec, WithEncoding } from './codec';
 import { bound } from './context';
+import { milliseconds } from './durations';
 import type { Bytes, Entry, UpdateOptions } from './options';
 
 /** `Client.update`. */
 export async function update(calls: Calls, codec: Codec, key: Bytes, change: (value: never) => unknown,
                              options: WithEncoding<UpdateOptions>): Promise<Entry<unknown> | null> {
   if (typeof change !== 'function') throw wrongType('change', 'a function', change);
-  const { ttl, idempotencyKey } = options;
+  const { idempotencyKey } = options;
+  const ttl = milliseconds(options.ttl);
   let latest: Bytes | null = null;
   let failure: { error: unknown } | undefined;
   const step = bound((entry: Entry | null): Bytes | undefined => {

@@ -50,3 +50,5 @@ for await (const event of client.watchKey<{ name: string }>('a', { encoding: 'js
   // @ts-expect-error: the key may be missing
   event.after.value;
 }
+// Without `Temporal` in `lib`, a time is a number.
+export const time: number | undefined = anyOptions.timeout;

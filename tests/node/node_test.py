@@ -86,7 +86,7 @@ def readme_types(app):
     program = app / "readme" / "snippets.mts"
     program.parent.mkdir()
     program.write_text("import type { Client } from 'norikv';\ndeclare const client: Client;\n" + "".join(snippets))
-    options = ["--strict", "--module", "nodenext", "--target", "es2026", "--lib", "es2026,esnext.disposable,dom", "--typeRoots", modules / "@types"]
+    options = ["--strict", "--module", "nodenext", "--target", "es2026", "--lib", "es2026,esnext.disposable,esnext.temporal,dom", "--typeRoots", modules / "@types"]
     command = [modules / ".bin" / "tsc", "--noEmit", "--skipLibCheck", *options, program]
     done = subprocess.run(command, check=False, cwd=app, capture_output=True, text=True)
     return "the TypeScript of the README compiles", bool(snippets) and done.returncode == 0, done.stdout
