@@ -212,20 +212,25 @@ napi_value NativeClient::update(const Arguments& arguments) {
 }
 
 napi_value NativeClient::ready(const Arguments& arguments) {
-  napi_value promise = nullptr;
-  const Promise pending{env_, promise};
-  if (promise == nullptr) return nullptr;
+  // A cancelled wait drops its callback. That would leak a `Promise`, so JavaScript passes two functions.
+  const auto scope = std::make_shared<Scope>();
+  auto finish = [this, scope, resolve = Function{env_, arguments[2]},
+                 reject = Function{env_, arguments[3]}](Result<void> result) {
+    if (environment_.ends()) return;
+    if (result) {
+      resolve({});
+    } else {
+      reject({to_js(env_, result.error())});
+    }
+  };
   client_->wait_ready({.timeout = milliseconds(env_, arguments[0]),
-                       .need = truth(env_, arguments[1]) ? Need::all_nodes : Need::any_node},
-                      [this, pending](Result<void> result) {
-                        if (environment_.ends()) return;
-                        if (result) {
-                          pending.resolve(null(env_));
-                        } else {
-                          pending.reject(to_js(env_, result.error()));
-                        }
-                      });
-  return promise;
+                       .need = truth(env_, arguments[1]) ? Need::all_nodes : Need::any_node,
+                       .scope = *scope},
+                      std::move(finish));
+  return make_function(env_, [weak = std::weak_ptr{scope}](napi_env, const Arguments&) {
+    if (const auto waiting = weak.lock()) waiting->end();
+    return nullptr;
+  });
 }
 
 napi_value NativeClient::outage(const Arguments&) {

@@ -109,7 +109,7 @@ const rulesOf = {
   remove,
   removeMany,
   update: { timeout: time, signal, ...ttl, encoding, idempotencyKey: flag } satisfies Rules<UpdateOptions>,
-  ready: { timeout: time, allNodes: flag },
+  ready: { timeout: time, signal, allNodes: flag },
   watch: { signal },
   watchKey: { signal, interval: time, encoding } satisfies Rules<WatchKeyOptions>,
   members: { signal },

@@ -12,7 +12,7 @@ import { Codec, type WithEncoding } from './codec';
 import { findTotalShards } from './connect';
 import { milliseconds } from './durations';
 import { endingAtOnce, type Loop } from './ending';
-import { type BulkResult, toError } from './errors';
+import type { BulkResult } from './errors';
 import { Events, hasUserListener } from './events';
 import { type KeyEvent, watchKey } from './key_watch';
 import { withVersion } from './native';
@@ -23,6 +23,7 @@ import type {
 } from './options';
 import { get, getMany } from './reads';
 import { Converted, connectOptions, constructorOptions } from './settings';
+import { abortable } from './signals';
 import { clearTimeout, longestTimer, setTimeout } from './timers';
 import { traced } from './tracing';
 import { update } from './update';
@@ -200,11 +201,8 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   /** Resolves once a node has answered or, with `allNodes`, every node. */
   async ready(options: ReadyOptions = {}): Promise<this> {
     checkOptions('ready', options);
-    try {
-      await this.#calls.native.ready(milliseconds(options.timeout), options.allNodes ?? false);
-    } catch (error) {
-      throw toError(error);
-    }
+    const { timeout, allNodes = false, signal } = options;
+    await abortable<void>(signal, (resolve, reject) => this.#calls.native.ready(milliseconds(timeout), allNodes, resolve, reject));
     return this;
   }
 

@@ -75,7 +75,8 @@ export interface NativeClient {
   putMany(ask: (supply: Supply) => void, options: NativeBulkOptions, call: number): Promise<NativeBulkResult>;
   removeMany(ask: (supply: Supply) => void, options: NativeBulkOptions, call: number): Promise<NativeBulkResult>;
   vectors(request: VectorRequest, timeout: number, call: number): Promise<unknown>;
-  ready(timeout: number | undefined, allNodes: boolean): Promise<unknown>;
+  /** Returns a function that ends the wait without a result. */
+  ready(timeout: number | undefined, allNodes: boolean, resolve: () => void, reject: (error: NativeError) => void): () => void;
   /** Null if all calls would wait. Asking sends nothing. */
   outage(): Promise<Outage | null>;
   /** The message with the words for a slow loop, if one limits the writes of the key's shard; otherwise null. */

@@ -120,6 +120,8 @@ export interface ConnectOptions {
 
 export interface ReadyOptions {
   timeout?: Duration | undefined;
+  /** Ends the wait with an AbortError. */
+  signal?: AbortSignal | undefined;
   allNodes?: boolean | undefined;
 }
 

@@ -1,3 +1,5 @@
+import { cancelled, toError } from './errors';
+
 const shared = new WeakMap<AbortSignal, Listeners>();
 
 class Listeners extends Set<() => void> {
@@ -23,4 +25,24 @@ export function onAbort(signal: AbortSignal, listener: () => void): () => void {
     signal.removeEventListener('abort', all.notify);
     shared.delete(signal);
   };
+}
+
+/** Runs a wait of the add-on until it ends, or until the signal is aborted. `start` returns a function that cancels it. */
+export async function abortable<T>(signal: AbortSignal | undefined,
+                                   start: (resolve: (result: T) => void, reject: (error: unknown) => void) => () => void): Promise<T> {
+  let forget: (() => void) | undefined;
+  try {
+    if (signal?.aborted) throw cancelled;
+    return await new Promise<T>((resolve, reject) => {
+      const cancel = start(resolve, reject);
+      forget = signal && onAbort(signal, () => {
+        cancel();
+        reject(cancelled);
+      });
+    });
+  } catch (error) {
+    throw toError(error, signal);
+  } finally {
+    forget?.();
+  }
 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
+import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
 
 import { AbortError, Client, NorikvError, PreconditionError, TimeoutError } from 'norikv';
@@ -225,7 +226,7 @@ test('an option of another call is refused, and nothing is written', async (t) =
   await refused(client.put('stays', 'y', { ifAbsent: true, ifVersion: version }), /not both$/);
   await refused(client.put('stays', 'y', null), /^the options must be an object, not null$/);
   await refused(client.get('stays', { ttl: 5 }), /^get has no option ttl/);
-  await refused(client.ready({ signal: AbortSignal.abort() }), /^ready has no option signal/);
+  await refused(client.ready({ grace: 5 }), /^ready has no option grace/);
   await refused(client.watch({ timeout: 5 }).next(), /^watch has no option timeout/);
   await refused(client.close({ timeout: 5 }), /^close has no option timeout; it takes grace$/);
   assert.throws(() => new Client({ ...options, ttl: 5 }), { message: /^Client has no option ttl/ });
@@ -251,6 +252,36 @@ test('a signal ends a call before, while it waits, and under way', async (t) => 
   assert.ok(ends.some((end) => end.status === 'rejected'));
   for (const end of ends) if (end.status === 'rejected') assert.equal(end.reason.name, 'AbortError');
   assert.equal(await client.get('key'), null);
+});
+
+test('a signal ends ready before and during its wait, and other waits go on', async (t) => {
+  const client = support.client(t, { nodes: await support.silentNode(t) });
+  const reason = new Error('the user went away');
+  const isAborted = (error) => error instanceof AbortError && error.cause === reason;
+  await assert.rejects(client.ready({ signal: AbortSignal.abort(reason) }), isAborted);
+  const controller = new AbortController();
+  const [aborted, other] = [client.ready({ signal: controller.signal }), support.failure(client.ready())];
+  setImmediate(() => controller.abort(reason));
+  await assert.rejects(aborted, isAborted);
+  await client.close({ grace: 0 });
+  assert.equal((await other).code, 'CLOSED');
+  await assert.rejects(client.ready(), { code: 'CLOSED' });
+});
+
+test('an aborted ready does not keep the process running', async (t) => {
+  assert.deepEqual(await support.run(`
+    import { Client } from 'norikv';
+    // The garbage collector would end the wait of a client that nothing refers to.
+    globalThis.client = new Client(JSON.parse(process.argv[2]));
+    await client.ready({ timeout: 600_000, signal: AbortSignal.timeout(5) }).catch(({ name }) => console.log(name));`,
+  { nodes: await support.silentNode(t) }), { code: 0, signal: null, output: 'AbortError\n' });
+});
+
+test('a ready that has succeeded leaves no listener on its signal', async (t) => {
+  const client = support.client(t, options);
+  const { signal } = new AbortController();
+  assert.equal(await client.ready({ signal }), client);
+  assert.deepEqual(getEventListeners(signal, 'abort'), []);
 });
 
 test('a call ends when its time is over, and its error tells who called', async (t) => {
