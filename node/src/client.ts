@@ -17,12 +17,12 @@ import { Events, hasUserListener } from './events';
 import { type KeyEvent, watchKey } from './key_watch';
 import { withVersion } from './native';
 import type {
-  BufferOptions, Bytes, ClientOptions, CloseOptions, ConnectOptions, DefaultEncoding, Entry, GetOptions, InputOf, JsonOf,
+  BufferOptions, Bytes, ClientOptions, CloseOptions, DefaultEncoding, Entry, GetOptions, InputOf, JsonOf,
   JsonOptions, KeyList, PutManyOptions, PutOptions, RawOptions, ReadyOptions, RemoveManyOptions, RemoveOptions, Source,
   TextOptions, UpdateOptions, UrlClientOptions, ValueOf, Version, WatchKeyOptions, WatchOptions,
 } from './options';
 import { get, getMany } from './reads';
-import { Converted, connectOptions, constructorOptions } from './settings';
+import { Converted, connectArguments, constructorOptions } from './settings';
 import { abortable } from './signals';
 import { clearTimeout, longestTimer, setTimeout } from './timers';
 import { traced } from './tracing';
@@ -66,9 +66,8 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
     return this.#calls.native.totalShards();
   }
 
-  static async connect(options: WithEncoding<ClientOptions>, how: ConnectOptions = {}): Promise<unknown> {
-    const settings = connectOptions(options);
-    checkOptions('connect', how);
+  static async connect(target: unknown, ...more: unknown[]): Promise<unknown> {
+    const [settings, how] = connectArguments(target, more);
     // The program may change the prefix during the search.
     settings.keyPrefix &&= copy(settings.keyPrefix);
     // `pinShards` applies to the number that is found.

@@ -40,6 +40,9 @@ export interface ClientConstructor extends Omit<typeof EventEmitter, 'prototype'
    * and makes NoriKV 0.1.0 create a few shards, each with 256 MiB of disk space.
    */
   connect<Default extends DefaultEncoding = 'buffer'>(options: EncodedOptions<ClientOptions, Default>, how?: ConnectOptions): Promise<Client<Default>>;
+  /** With a URL, the second argument has the client's options, and the third those of the search. */
+  connect<Default extends DefaultEncoding = 'buffer'>(url: string | URL, options: EncodedOptions<UrlClientOptions, Default>, how?: ConnectOptions): Promise<Client<Default>>;
+  connect(url: string | URL, options?: BufferOptions<UrlClientOptions>, how?: ConnectOptions): Promise<Client>;
   connect(options: BufferOptions<ClientOptions>, how?: ConnectOptions): Promise<Client>;
 }
 

@@ -4,7 +4,7 @@ import type { WithEncoding } from './codec';
 import { isDuration, milliseconds } from './durations';
 import { invalid, isError } from './errors';
 import type { InMilliseconds, NativeOptions } from './native';
-import type { Backoff, ClientOptions, RetryOptions, TlsOptions } from './options';
+import type { Backoff, ClientOptions, ConnectOptions, RetryOptions, TlsOptions } from './options';
 
 const urlForm = 'new Client(url, options)';
 
@@ -28,13 +28,14 @@ export function constructorOptions(target: unknown, options: unknown): NativeOpt
   return nativeOptions(target);
 }
 
-/** The same for `Client.connect`. */
-export function connectOptions(options: unknown): NativeOptions {
-  if (!namesNodes(options)) {
-    throw invalid("Client.connect needs options with nodes: 'host:port', and takes no URL; " +
-                  `${urlForm} finds the number of shards too`);
-  }
-  return nativeOptions(options);
+/** The same for `Client.connect`. It takes the arguments of the constructor, and then the options of its search. */
+export function connectArguments(target: unknown, more: unknown[]): [NativeOptions, ConnectOptions] {
+  const [options, how = {}] = isUrl(target) ? more : [undefined, ...more];
+  if ('signal' in Object(options))
+    throw invalid('signal belongs in the last argument of Client.connect(url, options, { timeout, signal })');
+  const settings = constructorOptions(target, options);
+  checkOptions('connect', how as ConnectOptions);
+  return [settings, how as ConnectOptions];
 }
 
 function isUrl(value: unknown): boolean {

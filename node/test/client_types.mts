@@ -19,7 +19,10 @@ is<Client>()(new Client(url, { encoding: 'buffer' }));
 is<Client>()(await Client.connect(options));
 is<Client<'utf8'>>()(text);
 is<Client<'json'>>()(await Client.connect({ ...options, encoding: 'json' }));
-is<Client<'json'>>()(await json.ref().ready());
+is<Client>()(await Client.connect(url));
+is<Client>()(await Client.connect(new URL(url), { timeout: 5 }, { signal: AbortSignal.abort() }));
+is<Client<'json'>>()(await Client.connect(url, { encoding: 'json' }));
+is<Client<'json'>>()(await json.ref().ready({ signal: AbortSignal.abort() }));
 
 is<Buffer | null>()(await bytes.get('a'));
 is<Buffer | null>()(await bytes.get('a', { encoding: 'buffer' }));
@@ -84,6 +87,7 @@ Client.defaultMaxListeners = 20;
 const config = JSON.parse('{}');
 const untyped = [new Client(config.url), new Client(url, config.options), new Client({ ...config, timeout: 5 }), await Client.connect(config)];
 is<Client[]>()(untyped);
+is<Client>()(await Client.connect(config.url, config.options));
 is<Client<'json'>>()(new Client(config.url, { encoding: 'json' }));
 export const declared: Client<'json'> = new Client(config.url, config.options);
 

@@ -129,3 +129,13 @@ test('with fail_fast or failFast a call does not wait for a node that is down', 
   await assert.rejects(get('&fail_fast=true', { failFast: false }, 300), { name: 'AbortError' });
   assert.throws(() => new Client(url, { failFast: 'yes' }), /failFast/);
 });
+
+test('connect takes a URL, with options for the client and for the search', async (t) => {
+  const prefixed = `${url}?key_prefix=connect/&shards=1`;
+  const clients = [await Client.connect(prefixed), await Client.connect(new URL(prefixed), { encoding: 'utf8' })];
+  t.after(() => Promise.all(clients.map((client) => client.close())));
+  assert.deepEqual(clients.map(({ totalShards }) => totalShards), [options.totalShards, options.totalShards]);
+  await support.client(t, options).put('connect/key', 'value');
+  assert.deepEqual(await Promise.all(clients.map((client) => client.get('key'))), [Buffer.from('value'), 'value']);
+  await assert.rejects(Client.connect(url, undefined, { signal: AbortSignal.abort() }), { name: 'AbortError' });
+});
