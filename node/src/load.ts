@@ -1,8 +1,15 @@
 import { addons } from './addons';
 import type { Addon } from './native';
 
-const bundling = 'In a bundle, mark norikv as external, or have the bundler copy .node files ' +
-  '(esbuild: --loader:.node=copy, webpack: node-loader).';
+/** How to keep the add-on in a bundle. The `require` of a single executable loads no file, whatever the bundler does. */
+function bundling(): string {
+  if (process.getBuiltinModule('node:sea').isSea()) {
+    return 'For a single executable, install norikv in the folder of the executable, and load it with ' +
+      "require('node:module').createRequire(process.execPath)('norikv') in place of an import.";
+  }
+  return 'In a bundle, mark norikv as external, or have the bundler copy .node files ' +
+    '(esbuild: --loader:.node=copy, webpack: node-loader).';
+}
 
 /** How to get an add-on that works on this system. Only Linux and macOS can compile one. */
 function remedy(): string {
@@ -17,7 +24,7 @@ function adviceFor(code: string | undefined, glibc: string | null): string {
   if (code === 'ERR_DLOPEN_DISABLED') return 'Start Node without --no-addons, and under --permission with --allow-addons.';
   if (code === 'ERR_ACCESS_DENIED') return "Start Node with --allow-addons, and with --allow-fs-read for this package's folder.";
   if (code === 'ERR_DLOPEN_FAILED') return (glibc === null ? '' : `It needs glibc ${glibc} or later. `) + remedy();
-  return bundling;
+  return bundling();
 }
 
 function load(): Addon {
@@ -36,7 +43,7 @@ function load(): Addon {
     const { code, message } = cause as NodeJS.ErrnoException;
     throw unusable(`can't load its add-on (${message.split('\n')[0]}). ${adviceFor(code, found.glibc)}`, { cause });
   }
-  if (loaded?.NativeClient === undefined) throw unusable(`got something else in place of its add-on. ${bundling}`);
+  if (loaded?.NativeClient === undefined) throw unusable(`got something else in place of its add-on. ${bundling()}`);
   return loaded as Addon;
 }
 

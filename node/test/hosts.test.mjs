@@ -4,7 +4,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { execFileSync } from 'node:child_process';
 import diagnostics from 'node:diagnostics_channel';
 import { getEventListeners } from 'node:events';
-import { rmSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 
 import * as support from './support.mjs';
@@ -99,6 +99,23 @@ test('a bundle runs with a copy of the add-on, and says what to do without one',
   await client.close();
   for (const name of ['empty', 'missing'])
     await assert.rejects(import(`./bundles/${name}.cjs`), { code: 'ERR_NORIKV_ADDON', message: /In a bundle, mark norikv as external/ });
+});
+
+test('the error in a single executable gives advice that works', support.onHost, async (t) => {
+  t.after(() => rmSync('single', { recursive: true }));
+  // The program follows the advice of the error, in a folder below the one that has node_modules.
+  const program = `
+    try {
+      require('norikv');
+    } catch ({ message }) {
+      const advice = /load it with (\\S+)/.exec(message)?.[1];
+      console.log(advice ? typeof new Function('require', 'return ' + advice)(builtIn).Client : message);
+    }`;
+  const flags = ['--bundle', '--platform=node', '--log-level=error', '--loader:.node=copy'];
+  execFileSync('esbuild', [...flags, '--banner:js=const builtIn = require;', '--outfile=single/main.cjs'], { input: program });
+  writeFileSync('single/sea.json', JSON.stringify({ main: 'main.cjs', output: 'app', disableExperimentalSEAWarning: true }));
+  execFileSync(process.execPath, ['--build-sea', 'sea.json'], { cwd: 'single' });
+  assert.equal(execFileSync('single/app', { encoding: 'utf8' }), 'function\n');
 });
 
 test('another runtime or platform gets an error that names it', async () => {
