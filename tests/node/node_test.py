@@ -83,15 +83,15 @@ def readme_types(app):
     """Compiles the TypeScript of the README with the types of the web, which are stricter about a Buffer than Node's."""
     modules = folder / "package" / "node_modules"
     blocks = re.findall(r"^```(js|ts)\n(.*?)^```", (ROOT / "node" / "README.md").read_text(), re.MULTILINE | re.DOTALL)
-    # Users copy the counter into TypeScript too.
-    snippets = [text for language, text in blocks if language == "ts" or ".update(" in text]
+    # Users copy the counter and the duration into TypeScript too.
+    snippets = [text for language, text in blocks if language == "ts" or ".update(" in text or "Temporal" in text]
     program = app / "readme" / "snippets.mts"
     program.parent.mkdir()
     program.write_text("import type { Client } from 'norikv';\ndeclare const client: Client;\n" + "".join(snippets))
     options = ["--strict", "--module", "nodenext", "--target", "es2026", "--lib", "es2026,esnext.disposable,esnext.temporal,dom", "--typeRoots", modules / "@types"]
     command = [modules / ".bin" / "tsc", "--noEmit", "--skipLibCheck", *options, program]
     done = subprocess.run(command, check=False, cwd=app, capture_output=True, text=True)
-    return "the TypeScript and the counter of the README compile", bool(snippets) and done.returncode == 0, done.stdout
+    return "the TypeScript of the README compiles, and so do its counter and its duration", bool(snippets) and done.returncode == 0, done.stdout
 
 
 def lint():
