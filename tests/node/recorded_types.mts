@@ -23,7 +23,7 @@ interface Attempt { node: string; code: ErrorCode; detail: string; duration: num
 (value: Attempt): norikv.Attempt => value;
 (key: keyof Attempt): keyof norikv.Attempt => key;
 
-interface Backoff { base?: number | undefined; cap?: number | undefined; }
+interface Backoff { base?: Duration | undefined; cap?: Duration | undefined; }
 (value: Backoff): norikv.Backoff => value;
 (key: keyof Backoff): keyof norikv.Backoff => key;
 
@@ -56,7 +56,7 @@ interface BulkResult { succeeded: number; failed: { index: number; key: Bytes; e
 type Bytes = string | Uint8Array;
 (value: Bytes): norikv.Bytes => value;
 
-interface CallOptions { timeout?: number | undefined; signal?: AbortSignal | undefined; }
+interface CallOptions { timeout?: Duration | undefined; signal?: AbortSignal | undefined; }
 (value: CallOptions): norikv.CallOptions => value;
 (key: keyof CallOptions): keyof norikv.CallOptions => key;
 
@@ -71,6 +71,8 @@ type Client<Default extends DefaultEncoding = 'buffer'> = norikv.Client<Default>
 (options: BufferOptions<ClientOptions>): Client => new norikv.Client(options);
 (): Client => norikv.Client.prototype;
 <Default extends DefaultEncoding,>(options: EncodedOptions<ClientOptions, Default>, how?: ConnectOptions): Promise<Client<Default>> => norikv.Client.connect<Default>(options, how);
+<Default extends DefaultEncoding,>(url: string | URL, options: EncodedOptions<UrlClientOptions, Default>, how?: ConnectOptions): Promise<Client<Default>> => norikv.Client.connect<Default>(url, options, how);
+(url: string | URL, options?: BufferOptions<UrlClientOptions>, how?: ConnectOptions): Promise<Client> => norikv.Client.connect(url, options, how);
 (options: BufferOptions<ClientOptions>, how?: ConnectOptions): Promise<Client> => norikv.Client.connect(options, how);
 <Default extends DefaultEncoding, Name extends keyof ClientEvents,>(self: Client<Default>, name: Name, listener: Listener<Name>): Client<Default> => self.on<Name>(name, listener);
 <Default extends DefaultEncoding, Name extends keyof ClientEvents,>(self: Client<Default>, name: Name, listener: Listener<Name>): Client<Default> => self.once<Name>(name, listener);
@@ -129,7 +131,7 @@ type Client<Default extends DefaultEncoding = 'buffer'> = norikv.Client<Default>
 <Default extends DefaultEncoding,>(self: Client<Default>): Promise<void> => self[Symbol.asyncDispose]();
 declare namespace overriding { type Default = 'buffer'; class Subclass extends norikv.Client { get<T extends JsonOf<Default> = JsonOf<Default>>(key: Bytes, options?: BufferOptions<GetOptions>): Promise<ValueOf<Default, T> | null>; get(key: Bytes, options: RawOptions<GetOptions>): Promise<Buffer | null>; get(key: Bytes, options: TextOptions<GetOptions>): Promise<string | null>; get<T = unknown>(key: Bytes, options: JsonOptions<GetOptions>): Promise<T | null>; get(key: Bytes, options?: GetOptions): Promise<ValueOf<Default> | string | null>; getEntry<T extends JsonOf<Default> = JsonOf<Default>>(key: Bytes, options?: BufferOptions<GetOptions>): Promise<Entry<ValueOf<Default, T>> | null>; getEntry(key: Bytes, options: RawOptions<GetOptions>): Promise<Entry | null>; getEntry(key: Bytes, options: TextOptions<GetOptions>): Promise<Entry<string> | null>; getEntry<T = unknown>(key: Bytes, options: JsonOptions<GetOptions>): Promise<Entry<T> | null>; getEntry(key: Bytes, options?: GetOptions): Promise<Entry<ValueOf<Default> | string> | null>; getMany<T extends JsonOf<Default> = JsonOf<Default>>(keys: KeyList, options?: BufferOptions<GetOptions>): Promise<(ValueOf<Default, T> | null)[]>; getMany(keys: KeyList, options: RawOptions<GetOptions>): Promise<(Buffer | null)[]>; getMany(keys: KeyList, options: TextOptions<GetOptions>): Promise<(string | null)[]>; getMany<T = unknown>(keys: KeyList, options: JsonOptions<GetOptions>): Promise<(T | null)[]>; getMany(keys: KeyList, options?: GetOptions): Promise<(ValueOf<Default> | string | null)[]>; put(key: Bytes, value: unknown, options: JsonOptions<PutOptions>): Promise<Version>; put(key: Bytes, value: InputOf<Default>, options?: BufferOptions<PutOptions>): Promise<Version>; put(key: Bytes, value: Bytes, options: RawOptions<PutOptions>): Promise<Version>; put(key: Bytes, value: Bytes, options?: PutOptions): Promise<Version>; remove(key: Bytes, options?: RemoveOptions): Promise<void>; putMany(entries: Source<readonly [ Bytes, unknown ]>, options: JsonOptions<PutManyOptions>): Promise<BulkResult>; putMany(entries: Source<readonly [ Bytes, InputOf<Default> ]>, options?: BufferOptions<PutManyOptions>): Promise<BulkResult>; putMany(entries: Source<readonly [ Bytes, Bytes ]>, options: RawOptions<PutManyOptions>): Promise<BulkResult>; putMany(entries: Source<readonly [ Bytes, Bytes ]>, options?: PutManyOptions): Promise<BulkResult>; removeMany(keys: Source<Bytes>, options?: RemoveManyOptions): Promise<BulkResult>; update(key: Bytes, change: (value: string | null) => Bytes | undefined, options: TextOptions<UpdateOptions>): Promise<Entry<string> | null>; update<T = unknown>(key: Bytes, change: (value: T | null) => T | undefined, options: JsonOptions<UpdateOptions>): Promise<Entry<T> | null>; update<T extends JsonOf<Default> = JsonOf<Default>>(key: Bytes, change: (value: ValueOf<Default, T> | null) => InputOf<Default, T> | undefined, options?: BufferOptions<UpdateOptions>): Promise<Entry<ValueOf<Default, T>> | null>; update(key: Bytes, change: (value: Buffer | null) => Bytes | undefined, options: RawOptions<UpdateOptions>): Promise<Entry | null>; update(key: Bytes, change: (value: ValueOf<Default> | string | null) => Bytes | undefined, options?: UpdateOptions): Promise<Entry<ValueOf<Default> | string> | null>; ready(options?: ReadyOptions): Promise<this>; shardOf(key: Bytes): number; cluster(): ClusterState; stats(): Stats; watch(options?: WatchOptions): AsyncGenerator<TopologyEvent, void, undefined>; watchKey<T extends JsonOf<Default> = JsonOf<Default>>(key: Bytes, options?: BufferOptions<WatchKeyOptions>): AsyncGenerator<KeyEvent<ValueOf<Default, T>>, void, undefined>; watchKey(key: Bytes, options: RawOptions<WatchKeyOptions>): AsyncGenerator<KeyEvent, void, undefined>; watchKey(key: Bytes, options: TextOptions<WatchKeyOptions>): AsyncGenerator<KeyEvent<string>, void, undefined>; watchKey<T = unknown>(key: Bytes, options: JsonOptions<WatchKeyOptions>): AsyncGenerator<KeyEvent<T>, void, undefined>; watchKey(key: Bytes, options?: WatchKeyOptions): AsyncGenerator<KeyEvent<ValueOf<Default> | string>, void, undefined>; members(options?: WatchOptions): AsyncGenerator<MemberEvent, void, undefined>; ref(): this; unref(): this; close(options?: CloseOptions): Promise<void>; removeAllListeners(...name: [ name?: string | symbol ]): this; [Symbol.asyncDispose](): Promise<void>; } }
 
-interface ClientConstructor extends Omit<typeof EventEmitter, 'prototype'> { prototype: Client; new <Default extends DefaultEncoding = 'buffer'>(url: string | URL, options: EncodedOptions<UrlClientOptions, Default>): Client<Default>; new <Default extends DefaultEncoding = 'buffer'>(options: EncodedOptions<ClientOptions, Default>): Client<Default>; new (url: string | URL, options?: BufferOptions<UrlClientOptions>): Client; new (options: BufferOptions<ClientOptions>): Client; connect<Default extends DefaultEncoding = 'buffer'>(options: EncodedOptions<ClientOptions, Default>, how?: ConnectOptions): Promise<Client<Default>>; connect(options: BufferOptions<ClientOptions>, how?: ConnectOptions): Promise<Client>; }
+interface ClientConstructor extends Omit<typeof EventEmitter, 'prototype'> { prototype: Client; new <Default extends DefaultEncoding = 'buffer'>(url: string | URL, options: EncodedOptions<UrlClientOptions, Default>): Client<Default>; new <Default extends DefaultEncoding = 'buffer'>(options: EncodedOptions<ClientOptions, Default>): Client<Default>; new (url: string | URL, options?: BufferOptions<UrlClientOptions>): Client; new (options: BufferOptions<ClientOptions>): Client; connect<Default extends DefaultEncoding = 'buffer'>(options: EncodedOptions<ClientOptions, Default>, how?: ConnectOptions): Promise<Client<Default>>; connect<Default extends DefaultEncoding = 'buffer'>(url: string | URL, options: EncodedOptions<UrlClientOptions, Default>, how?: ConnectOptions): Promise<Client<Default>>; connect(url: string | URL, options?: BufferOptions<UrlClientOptions>, how?: ConnectOptions): Promise<Client>; connect(options: BufferOptions<ClientOptions>, how?: ConnectOptions): Promise<Client>; }
 (value: ClientConstructor): norikv.ClientConstructor => value;
 (key: keyof ClientConstructor): keyof norikv.ClientConstructor => key;
 
@@ -137,11 +139,11 @@ interface ClientEvents { topology: [ event: TopologyEvent ]; member: [ event: Me
 (value: ClientEvents): norikv.ClientEvents => value;
 (key: keyof ClientEvents): keyof norikv.ClientEvents => key;
 
-interface ClientOptions { nodes: string | readonly string[]; totalShards?: number | undefined; pinShards?: boolean | undefined; timeout?: number | undefined; tls?: boolean | TlsOptions | undefined; token?: string | ((reason: TokenReason) => Token | Promise<Token>) | undefined; allowPlaintextToken?: boolean | undefined; maxEntrySize?: number | undefined; keyPrefix?: Bytes | undefined; retry?: RetryOptions | undefined; repeatable?: boolean | undefined; combineWrites?: boolean | undefined; failFast?: boolean | undefined; maxQueuedCalls?: number | undefined; maxQueuedBytes?: number | undefined; }
+interface ClientOptions { nodes: string | readonly string[]; totalShards?: number | undefined; pinShards?: boolean | undefined; timeout?: Duration | undefined; tls?: boolean | TlsOptions | undefined; token?: string | ((reason: TokenReason) => Token | Promise<Token>) | undefined; allowPlaintextToken?: boolean | undefined; maxEntrySize?: number | undefined; keyPrefix?: Bytes | undefined; retry?: RetryOptions | undefined; repeatable?: boolean | undefined; combineWrites?: boolean | undefined; failFast?: boolean | undefined; maxQueuedCalls?: number | undefined; maxQueuedBytes?: number | undefined; }
 (value: ClientOptions): norikv.ClientOptions => value;
 (key: keyof ClientOptions): keyof norikv.ClientOptions => key;
 
-interface CloseOptions { grace?: number | undefined; }
+interface CloseOptions { grace?: Duration | undefined; }
 (value: CloseOptions): norikv.CloseOptions => value;
 (key: keyof CloseOptions): keyof norikv.CloseOptions => key;
 
@@ -157,12 +159,15 @@ interface ConnectionEvent { node: string; state: 'connecting' | 'connected' | 'l
 (value: ConnectionEvent): norikv.ConnectionEvent => value;
 (key: keyof ConnectionEvent): keyof norikv.ConnectionEvent => key;
 
-interface ConnectOptions { timeout?: number | undefined; signal?: AbortSignal | undefined; }
+interface ConnectOptions { timeout?: Duration | undefined; signal?: AbortSignal | undefined; }
 (value: ConnectOptions): norikv.ConnectOptions => value;
 (key: keyof ConnectOptions): keyof norikv.ConnectOptions => key;
 
 type DefaultEncoding = Encoding | 'buffer';
 (value: DefaultEncoding): norikv.DefaultEncoding => value;
+
+type Duration = number | TemporalDuration;
+(value: Duration): norikv.Duration => value;
 
 type EncodedOptions<Options, Default extends DefaultEncoding> = Options & { encoding: Default; };
 <Options, Default extends DefaultEncoding,>(value: EncodedOptions<Options, Default>): norikv.EncodedOptions<Options, Default> => value;
@@ -267,11 +272,11 @@ interface ReadOptions extends CallOptions { consistency?: 'lease' | 'linearizabl
 (value: ReadOptions): norikv.ReadOptions => value;
 (key: keyof ReadOptions): keyof norikv.ReadOptions => key;
 
-interface ReadyOptions { timeout?: number | undefined; allNodes?: boolean | undefined; }
+interface ReadyOptions { timeout?: Duration | undefined; signal?: AbortSignal | undefined; allNodes?: boolean | undefined; }
 (value: ReadyOptions): norikv.ReadyOptions => value;
 (key: keyof ReadyOptions): keyof norikv.ReadyOptions => key;
 
-interface RemoveManyOptions { timeout?: number | undefined; signal?: AbortSignal | undefined; repeatable?: boolean | undefined; maxFailures?: number | undefined; progress?: ((progress: BulkProgress) => void) | undefined; }
+interface RemoveManyOptions { timeout?: Duration | undefined; signal?: AbortSignal | undefined; repeatable?: boolean | undefined; maxFailures?: number | undefined; progress?: ((progress: BulkProgress) => void) | undefined; }
 (value: RemoveManyOptions): norikv.RemoveManyOptions => value;
 (key: keyof RemoveManyOptions): keyof norikv.RemoveManyOptions => key;
 
@@ -279,7 +284,7 @@ interface RemoveOptions extends WriteOptions { repeatable?: boolean | undefined;
 (value: RemoveOptions): norikv.RemoveOptions => value;
 (key: keyof RemoveOptions): keyof norikv.RemoveOptions => key;
 
-interface RetryOptions { notLeader?: Backoff | undefined; unavailable?: Backoff | undefined; ambiguous?: Backoff | undefined; throttled?: Backoff | undefined; attemptTimeout?: number | undefined; hedgeAfter?: number | undefined; budget?: { burst?: number | undefined; perSecond?: number | undefined; } | undefined; breaker?: { failures?: number | undefined; open?: Backoff | undefined; } | undefined; }
+interface RetryOptions { notLeader?: Backoff | undefined; unavailable?: Backoff | undefined; ambiguous?: Backoff | undefined; throttled?: Backoff | undefined; attemptTimeout?: Duration | undefined; hedgeAfter?: Duration | undefined; budget?: { burst?: number | undefined; perSecond?: number | undefined; } | undefined; breaker?: { failures?: number | undefined; open?: Backoff | undefined; } | undefined; }
 (value: RetryOptions): norikv.RetryOptions => value;
 (key: keyof RetryOptions): keyof norikv.RetryOptions => key;
 
@@ -289,7 +294,7 @@ interface SearchOptions extends ReadOptions { includeVectors?: boolean | undefin
 
 (options?: ServeOptions): Promise<Cluster> => testing.serve(options);
 
-interface ServeOptions { nodes?: number | undefined; totalShards?: number | undefined; profile?: 'replicated' | 'realistic' | 'norikv' | undefined; command?: string | undefined; arguments?: string[] | undefined; timeout?: number | undefined; }
+interface ServeOptions { nodes?: number | undefined; totalShards?: number | undefined; profile?: 'replicated' | 'realistic' | 'norikv' | undefined; command?: string | undefined; arguments?: string[] | undefined; timeout?: Duration | undefined; }
 (value: ServeOptions): testing.ServeOptions => value;
 (key: keyof ServeOptions): keyof testing.ServeOptions => key;
 
@@ -305,7 +310,7 @@ type Server = testing.Server;
 (self: Server): Promise<void> => self.close();
 (self: Server): Promise<void> => self[Symbol.asyncDispose]();
 
-interface ServerOptions { command?: string | undefined; totalShards?: number | undefined; timeout?: number | undefined; nodes?: ServeOptions['nodes']; profile?: ServeOptions['profile']; }
+interface ServerOptions { command?: string | undefined; totalShards?: number | undefined; timeout?: Duration | undefined; nodes?: ServeOptions['nodes']; profile?: ServeOptions['profile']; }
 (value: ServerOptions): testing.ServerOptions => value;
 (key: keyof ServerOptions): keyof testing.ServerOptions => key;
 
@@ -317,6 +322,8 @@ type Source<Item> = (Iterable<Item> | AsyncIterable<Item>) & object;
 interface Stats { succeeded: number; failed: number; attempts: number; retries: number; replacedWritesRepeated: number; replacedWritesGivenUp: number; overwritesDetected: number; overwritesRepaired: number; pending: number; queued: number; reads: Latency; writes: Latency; queueTime: Latency; nodes: { address: string; health: NodeHealth; inFlight: number; }[]; }
 (value: Stats): norikv.Stats => value;
 (key: keyof Stats): keyof norikv.Stats => key;
+
+type TemporalDuration = typeof globalThis extends { Temporal: { Duration: { prototype: infer Type; }; }; } ? Type : never;
 
 type TextOptions<Options> = Options & { encoding: 'utf8'; };
 <Options,>(value: TextOptions<Options>): norikv.TextOptions<Options> => value;
@@ -337,7 +344,7 @@ interface TlsOptions { ca?: string | Buffer | readonly (string | Buffer)[] | und
 (value: TlsOptions): norikv.TlsOptions => value;
 (key: keyof TlsOptions): keyof norikv.TlsOptions => key;
 
-type Token = string | { token: string; expiresIn?: number | undefined; };
+type Token = string | { token: string; expiresIn?: Duration | undefined; };
 (value: Token): norikv.Token => value;
 
 type TokenReason = norikv.TokenReason;
@@ -349,7 +356,7 @@ interface TopologyEvent { cause: string; nodesAdded: string[]; nodesRemoved: str
 
 interface TracedCall { operation: string; key: Bytes | undefined; result?: unknown; error?: unknown; }
 
-interface TtlOptions { ttl?: number | undefined; unenforced?: boolean | undefined; }
+interface TtlOptions { ttl?: Duration | undefined; unenforced?: boolean | undefined; }
 (value: TtlOptions): norikv.TtlOptions => value;
 (key: keyof TtlOptions): keyof norikv.TtlOptions => key;
 
@@ -384,15 +391,13 @@ interface WarningEvent { kind: 'write_collision' | 'shard_count_mismatch' | 'wri
 (value: WarningEvent): norikv.WarningEvent => value;
 (key: keyof WarningEvent): keyof norikv.WarningEvent => key;
 
-interface WatchKeyOptions extends WatchOptions { interval?: number | undefined; encoding?: 'utf8' | undefined; }
+interface WatchKeyOptions extends WatchOptions { interval?: Duration | undefined; encoding?: 'utf8' | undefined; }
 (value: WatchKeyOptions): norikv.WatchKeyOptions => value;
 (key: keyof WatchKeyOptions): keyof norikv.WatchKeyOptions => key;
 
 interface WatchOptions { signal?: AbortSignal | undefined; }
 (value: WatchOptions): norikv.WatchOptions => value;
 (key: keyof WatchOptions): keyof norikv.WatchOptions => key;
-
-type WithEncoding<Options> = Omit<Options, 'encoding'> & { encoding?: DefaultEncoding | undefined; };
 
 interface WriteOptions extends CallOptions { idempotencyKey?: string | boolean | undefined; }
 (value: WriteOptions): norikv.WriteOptions => value;
