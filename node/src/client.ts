@@ -10,18 +10,20 @@ import {
 import type { ClientEvents, ClusterState, MemberEvent, Stats, TopologyEvent } from './cluster';
 import { Codec, type WithEncoding } from './codec';
 import { findTotalShards } from './connect';
+import { milliseconds } from './durations';
 import { endingAtOnce, type Loop } from './ending';
-import { type BulkResult, toError } from './errors';
+import type { BulkResult } from './errors';
 import { Events, hasUserListener } from './events';
 import { type KeyEvent, watchKey } from './key_watch';
 import { withVersion } from './native';
 import type {
-  BufferOptions, Bytes, ClientOptions, CloseOptions, ConnectOptions, DefaultEncoding, Entry, GetOptions, InputOf, JsonOf,
+  BufferOptions, Bytes, ClientOptions, CloseOptions, DefaultEncoding, Entry, GetOptions, InputOf, JsonOf,
   JsonOptions, KeyList, PutManyOptions, PutOptions, RawOptions, ReadyOptions, RemoveManyOptions, RemoveOptions, Source,
   TextOptions, UpdateOptions, UrlClientOptions, ValueOf, Version, WatchKeyOptions, WatchOptions,
 } from './options';
 import { get, getMany } from './reads';
-import { Converted, connectOptions, constructorOptions } from './settings';
+import { Converted, connectArguments, constructorOptions } from './settings';
+import { abortable } from './signals';
 import { clearTimeout, longestTimer, setTimeout } from './timers';
 import { traced } from './tracing';
 import { update } from './update';
@@ -64,9 +66,8 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
     return this.#calls.native.totalShards();
   }
 
-  static async connect(options: WithEncoding<ClientOptions>, how: ConnectOptions = {}): Promise<unknown> {
-    const settings = connectOptions(options);
-    checkOptions('connect', how);
+  static async connect(target: unknown, ...more: unknown[]): Promise<unknown> {
+    const [settings, how] = connectArguments(target, more);
     // The program may change the prefix during the search.
     settings.keyPrefix &&= copy(settings.keyPrefix);
     // `pinShards` applies to the number that is found.
@@ -127,7 +128,8 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
     checkOptions('put', options);
     checkTtl(options);
     checkCondition(options);
-    const { ttl, ifAbsent, ifVersion, idempotencyKey, repeatable } = options;
+    const { ifAbsent, ifVersion, idempotencyKey, repeatable } = options;
+    const ttl = milliseconds(options.ttl);
     const calls = this.#calls;
     const bytes = calls.hold(this.#codec.forCall(options).encode('value', value));
     // With `await`, a queued put would also keep `value`, which can be much larger than the bytes that the queue counts.
@@ -198,11 +200,8 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   /** Resolves once a node has answered or, with `allNodes`, every node. */
   async ready(options: ReadyOptions = {}): Promise<this> {
     checkOptions('ready', options);
-    try {
-      await this.#calls.native.ready(options.timeout, options.allNodes ?? false);
-    } catch (error) {
-      throw toError(error);
-    }
+    const { timeout, allNodes = false, signal } = options;
+    await abortable<void>(signal, (resolve, reject) => this.#calls.native.ready(milliseconds(timeout), allNodes, resolve, reject));
     return this;
   }
 
@@ -241,7 +240,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   watchKey(key: Bytes, options: WithEncoding<WatchKeyOptions> = {}, ...more: unknown[]): Loop<KeyEvent<unknown>> {
     checkNoCallback('watchKey', 'watchKey(key)', [options, ...more]);
     // The iterator reports an invalid key, but it starts only at the first `next()`.
-    const ownKey = isUint8Array(key) ? copyKey(key) : key;
+    const ownKey = isUint8Array(key) ? copy(key) : key;
     return endingAtOnce((ended) => watchKey(this.#events, this.#codec, ownKey, options, ended));
   }
 
@@ -264,13 +263,13 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   }
 
   /**
-   * Rejects new calls, waits up to `grace` milliseconds (default 5000) for pending ones, and fails the rest with
+   * Rejects new calls, waits up to `grace` (default 5 s) for pending ones, and fails the rest with
    * `CLOSED`. May be called repeatedly; the grace period that expires first applies.
    */
   async close(options: CloseOptions = {}): Promise<void> {
     checkOptions('close', options);
     this.#closed ??= this.#calls.close().then(() => this.#events.close());
-    const grace = Math.min(options.grace ?? 5000, longestTimer);
+    const grace = Math.min(milliseconds(options.grace) ?? 5000, longestTimer);
     const timer = setTimeout(() => this.#calls.abandon(), grace);
     try {
       await this.#closed;

@@ -1,10 +1,10 @@
 import { defaultAuthorities } from './authorities';
-import { warnIfDetached } from './buffers';
-import { checkOptions, isBytes, kindOf, wrongType } from './checks';
+import { checkNotDetached, checkOptions, durationForms, kindOf, wrongType } from './checks';
 import type { WithEncoding } from './codec';
+import { isDuration, milliseconds } from './durations';
 import { invalid, isError } from './errors';
-import type { NativeOptions } from './native';
-import type { ClientOptions, TlsOptions } from './options';
+import type { InMilliseconds, NativeOptions } from './native';
+import type { Backoff, ClientOptions, ConnectOptions, RetryOptions, TlsOptions } from './options';
 
 const urlForm = 'new Client(url, options)';
 
@@ -28,13 +28,14 @@ export function constructorOptions(target: unknown, options: unknown): NativeOpt
   return nativeOptions(target);
 }
 
-/** The same for `Client.connect`. */
-export function connectOptions(options: unknown): NativeOptions {
-  if (!namesNodes(options)) {
-    throw invalid("Client.connect needs options with nodes: 'host:port', and takes no URL; " +
-                  `${urlForm} finds the number of shards too`);
-  }
-  return nativeOptions(options);
+/** The same for `Client.connect`. It takes the arguments of the constructor, and then the options of its search. */
+export function connectArguments(target: unknown, more: unknown[]): [NativeOptions, ConnectOptions] {
+  const [options, how = {}] = isUrl(target) ? more : [undefined, ...more];
+  if ('signal' in Object(options))
+    throw invalid('signal belongs in the last argument of Client.connect(url, options, { timeout, signal })');
+  const settings = constructorOptions(target, options);
+  checkOptions('connect', how as ConnectOptions);
+  return [settings, how as ConnectOptions];
 }
 
 function isUrl(value: unknown): boolean {
@@ -58,20 +59,20 @@ function nativeOptions(options: WithEncoding<Partial<ClientOptions>>, url?: stri
   if (url !== undefined && options.nodes !== undefined) throw invalid('a client takes a URL or nodes, not both');
   const { nodes = [], totalShards, pinShards, timeout, maxEntrySize, keyPrefix, allowPlaintextToken } = options;
   const { retry, repeatable, combineWrites, failFast, maxQueuedCalls, maxQueuedBytes, encoding } = options;
-  if (isBytes(keyPrefix)) warnIfDetached('keyPrefix', keyPrefix);
+  checkNotDetached('keyPrefix', keyPrefix);
   return {
     url,
     nodes: typeof nodes === 'string' ? [nodes] : nodes,
     totalShards,
     pinShards,
-    timeout,
+    timeout: milliseconds(timeout),
     maxEntrySize,
     keyPrefix,
     tls: options.tls && nativeTls(options.tls === true ? {} : options.tls),
     defaultAuthorities,
     token: nativeToken(options.token),
     allowPlaintextToken,
-    retry,
+    retry: retry && nativeRetry(retry),
     repeatable,
     combineWrites,
     failFast,
@@ -91,9 +92,29 @@ export function withWeakToken(options: NativeOptions): NativeOptions {
   return { ...options, token: (reason, answer) => token.deref()?.(reason, answer) };
 }
 
+function nativeRetry(retry: RetryOptions): InMilliseconds<RetryOptions> {
+  return {
+    notLeader: nativeBackoff(retry.notLeader),
+    unavailable: nativeBackoff(retry.unavailable),
+    ambiguous: nativeBackoff(retry.ambiguous),
+    throttled: nativeBackoff(retry.throttled),
+    attemptTimeout: milliseconds(retry.attemptTimeout),
+    hedgeAfter: milliseconds(retry.hedgeAfter),
+    budget: retry.budget,
+    breaker: { failures: retry.breaker?.failures, open: nativeBackoff(retry.breaker?.open) },
+  };
+}
+
+function nativeBackoff(backoff: Backoff | undefined): InMilliseconds<Backoff> {
+  return { base: milliseconds(backoff?.base), cap: milliseconds(backoff?.cap) };
+}
+
 function nativeTls(options: TlsOptions): NativeOptions['tls'] {
   checkOptions('tls', options);
   const { ca, cert, key, serverName } = options;
+  for (const [name, pems] of Object.entries({ ca, cert, key })) {
+    for (const pem of [pems].flat()) checkNotDetached(`tls.${name}`, pem);
+  }
   return {
     ca: ca === undefined ? undefined : [ca].flat().join('\n'),
     cert: cert?.toString(),
@@ -108,8 +129,9 @@ function nativeToken(token: ClientOptions['token']): NativeOptions['token'] {
     try {
       const given = typeof token === 'string' ? token : await token(reason);
       if (typeof given === 'string') answer(given);
-      else if (typeof given?.token === 'string') answer(given.token, given.expiresIn);
-      else answer(undefined, 'it must return a string or { token, expiresIn }');
+      else if (typeof given?.token !== 'string') answer(undefined, 'it must return a string or { token, expiresIn }');
+      else if (given.expiresIn === undefined || isDuration(given.expiresIn)) answer(given.token, milliseconds(given.expiresIn));
+      else answer(undefined, `expiresIn must be a time (${durationForms}), not this ${kindOf(given.expiresIn)}`);
     } catch (error) {
       answer(undefined, tokenFailure(error));
     }
