@@ -134,8 +134,8 @@ void Session::on_lock_reply(Operation* op, const CallRecord& call, Reply& reply,
   const bool is_unreachable =
       answer.status == Status::unreached && (is_silent || !shard_knowledge().has_view(call.node));
   const bool fails_operation = id && !call.cancelled && (is_unreachable || reply.sent == Sent::not_sent);
-  // An error page for a write or a rejected read is no sign of a restart, because the proxy may refuse only those.
-  const bool may_be_refusal = is_outdated || answer.status == Status::rejected ||
+  // The proxy may refuse only these requests, whether the node is up or down. So they are a sign of neither.
+  const bool may_be_refusal = is_outdated || answer.status == Status::rejected || answer.status == Status::denied ||
                               (answer.status == Status::unreached && call.method != wire::Method::get);
   if (may_be_refusal)
     calls_.on_dropped(call);

@@ -91,6 +91,18 @@ TEST_CASE("Behind a proxy that denies the lock and the topology stream a read su
   CHECK(script.warned() == 1);
 }
 
+// Watches would otherwise take the failing streams for a proxy's rule, and open their shards without waiting for views.
+TEST_CASE("A proxy's denials of the lock do not make a node that is down look as if it refused its streams") {
+  Locking script;
+  script.claims(0, {0});
+  script.end_stream(0);
+  script.get(1);
+  script.answer(script.expect(a_get), denial());
+  while (!script.streaming(0)) script.wait(10ms);
+  script.end_stream(0);
+  CHECK_FALSE(script.session().shard_knowledge().lacks_stream(0));
+}
+
 TEST_CASE("A client warns once of openings without the lock, and again after the lock has worked or after a restart") {
   Locking script;
   script.claims(0, {0});
