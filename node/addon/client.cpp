@@ -133,7 +133,7 @@ void NativeClient::on_collected(napi_env, void* data, void*) {
   auto* self = static_cast<NativeClient*>(data);
   self->collected_ = true;
   if (!self->environment_.held()) return delete self;
-  self->close(Duration::zero(), Task{});
+  self->close({.grace = Duration::zero(), .await_openings = true}, Task{});
 }
 
 void NativeClient::around_callbacks(const std::function<void()>& run) {
@@ -145,8 +145,8 @@ void NativeClient::around_callbacks(const std::function<void()>& run) {
   if (collected_) delete this;
 }
 
-void NativeClient::close(std::optional<Duration> grace, Task callback) {
-  client_->close({.grace = grace}, [this, callback = std::move(callback)]() mutable {
+void NativeClient::close(CloseOptions options, Task callback) {
+  client_->close(options, [this, callback = std::move(callback)]() mutable {
     closed_ = true;
     if (callback) callback();
   });
@@ -320,7 +320,7 @@ napi_value NativeClient::close(const Arguments& arguments) {
   napi_value promise = nullptr;
   const Promise pending{env_, promise};
   if (promise == nullptr) return nullptr;
-  close(milliseconds(env_, arguments[0]), [this, pending] {
+  close({.grace = milliseconds(env_, arguments[0]), .await_openings = truth(env_, arguments[1])}, [this, pending] {
     if (!environment_.ends()) pending.resolve(null(env_));
   });
   return promise;

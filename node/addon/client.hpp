@@ -33,7 +33,8 @@ class NativeClient {
   NativeClient& operator=(const NativeClient&) = delete;
 
  private:
-  explicit NativeClient(napi_env env) : env_(env), environment_(env, [this] { close(Duration::zero(), Task{}); }) {}
+  explicit NativeClient(napi_env env)
+      : env_(env), environment_(env, [this] { close({.grace = Duration::zero()}, Task{}); }) {}
   ~NativeClient() = default;
 
   [[nodiscard]] static napi_value construct(napi_env env, napi_callback_info info);
@@ -72,7 +73,7 @@ class NativeClient {
   [[nodiscard]] Subscription forward(const Observable<Event>& events, const Arguments& arguments);
 
   void around_callbacks(const std::function<void()>& run);
-  void close(std::optional<Duration> grace, Task callback);
+  void close(CloseOptions options, Task callback);
 
   napi_env env_;
   Environment environment_;  ///< Released once the client has closed.

@@ -133,14 +133,14 @@ export class Calls implements Host {
     this.#closing = true;
     await Promise.allSettled(this.#inParts);
     await Promise.all(this.#gates().map((gate) => gate.idle()));
-    // The client may still hold the lock for opening shards. `abandon` ends this wait after the user's grace period.
-    await this.native.close(Infinity);
+    // The client may still hold the lock for opening shards. `abandon` ends its turn after the grace period.
+    await this.native.close(Infinity, true);
   }
 
-  /** Fails the calls that `close` waits for. */
-  abandon(): void {
+  /** Fails the calls that `close` waits for. Unless it `awaitsOpenings`, it also cancels the openings of shards. */
+  abandon(awaitsOpenings: boolean): void {
     for (const gate of this.#gates()) gate.withdrawAll(closed);
-    void this.native.close(0);
+    void this.native.close(0, awaitsOpenings);
   }
 
   #gates(): Gate[] {

@@ -97,7 +97,7 @@ export interface NativeClient {
   /** Whether to keep the event loop alive without pending calls. */
   hold(hold: boolean): void;
   /** `grace` is in milliseconds. Of several calls, the grace period that expires first applies. */
-  close(grace: number): Promise<unknown>;
+  close(grace: number, awaitsOpenings: boolean): Promise<unknown>;
 }
 
 /** The exports of addon/module.cpp. */
