@@ -6,6 +6,7 @@
 
 #include <norikv/blocking.hpp>
 #include <norikv/future.hpp>
+#include <norikv/testing/loop_runner.hpp>
 
 #include "client/guest.hpp"
 #include "core/grpc_status.hpp"
