@@ -39,6 +39,11 @@ void Session::on_view(WatchId id, wire::LeaderView view, TimePoint now) {
   // Only the first view of a stream shows that the token is still accepted.
   const bool is_first = !streams_.is(*node, ConnectionState::connected);
   if (is_first) readiness_.on_accepted(*node);
+  // An opening is answered just after its shard appears, so what was known before this view counts.
+  for (const CallId opening : openings_.calls()) {
+    CallRecord& call = calls_.at(opening);
+    if (call.node == *node) call.is_overtaken = shard_knowledge().may_open(*node, call.shard, call.key).empty();
+  }
   const std::uint64_t epoch = view.epoch;
   topology_.on_view(*node, std::move(view), now);
   after_view(now);

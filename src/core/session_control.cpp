@@ -159,7 +159,9 @@ TimePoint Session::end_of_wait_for_openings() const {
   TimePoint end{};
   for (std::size_t node = 0; node < cluster_state().index_count(); ++node) {
     const std::optional<TimePoint> view = openings_.count(node) > 0 ? streams_.last_view(node) : std::nullopt;
-    if (view) end = std::max(end, *view + 2 * env_.options.connection.silence);
+    const auto is_awaited = [&](CallId id) { return calls_.at(id).node == node && !calls_.at(id).is_overtaken; };
+    if (view && std::ranges::any_of(openings_.calls(), is_awaited))
+      end = std::max(end, *view + 2 * env_.options.connection.silence);
   }
   return std::min(end, closing_.cancels_openings_at);
 }

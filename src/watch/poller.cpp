@@ -176,6 +176,8 @@ void Poller::on_result(Key& key, Result<std::optional<Entry>> result, TimePoint 
     key.state_.on_read(std::move(*result));
     return schedule(key, key.polls_again_ ? now : std::max(now, next_due(key.polled_, key.state_.interval())));
   }
+  // The client has found that it can't take the lock, which says nothing about the key.
+  if (result.error().code == ErrorCode::cancelled) return schedule(key, now);
   if (is_due_for_report(key, now)) key.state_.on_outage(result.error());
   const Duration pause = std::min(key.state_.interval(), key.state_.is_interrupted() ? longest_retry : shortest_outage);
   const bool will_wait = key.has_been_read() && server_.awaits_listing(key.hash_);

@@ -69,7 +69,7 @@ void Session::end_polls_that_need_lock(std::size_t node, TimePoint now) {
     const Operation* const op = operations_.find(id);
     if (op == nullptr || op->is_probe() || !op->retries.ends_at_outage() || op->in_flight.any()) continue;
     if (!shard_knowledge().finds_open(node, op->shard(), op->request().key))
-      fail(id, ErrorCode::unavailable, "the server has not opened the key's shard since an outage", now);
+      fail(id, ErrorCode::cancelled, "the client has no lock", now);
   }
 }
 

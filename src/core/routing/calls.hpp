@@ -38,15 +38,16 @@ struct CallRecord {
   Role role = Role::unknown;     ///< Of the node, when the request was sent.
   bool opens = false;            ///< It may be opening its shard: see `Openings`.
   bool lacks_lock = false;       ///< It does so although the client can't take the lock for that.
-  bool is_slow = false;          ///< It is a read that has passed `attempt_timeout`, and was left running.
-  std::size_t bytes = 0;         ///< Of its payload.
-  TimePoint deadline{};          ///< As in its `Call`, and postponed since.
-  TimePoint latest{};            ///< As in its `Call`.
-  Duration clock_stopped{};      ///< How long its link's `StallClock` had been stopped when `deadline` was computed.
-  std::uint64_t key = 0;         ///< The hash of its key.
-  bool had_peers = false;        ///< The client had several nodes when the request was sent.
-  bool has_level_text = false;   ///< The user has given the name of its consistency level.
-  TimerId cancel_timer{};        ///< See `Calls::abandon`.
+  bool is_overtaken = false;    ///< It has no answer although its shard has been open for a while, so it opens nothing.
+  bool is_slow = false;         ///< It is a read that has passed `attempt_timeout`, and was left running.
+  std::size_t bytes = 0;        ///< Of its payload.
+  TimePoint deadline{};         ///< As in its `Call`, and postponed since.
+  TimePoint latest{};           ///< As in its `Call`.
+  Duration clock_stopped{};     ///< How long its link's `StallClock` had been stopped when `deadline` was computed.
+  std::uint64_t key = 0;        ///< The hash of its key.
+  bool had_peers = false;       ///< The client had several nodes when the request was sent.
+  bool has_level_text = false;  ///< The user has given the name of its consistency level.
+  TimerId cancel_timer{};       ///< See `Calls::abandon`.
   /// Which of the client's own keys it is for. A read of the lock can stand in for an operation's read.
   enum class Own : std::uint8_t { none, lock, turn, offset };
   Own own = Own::none;

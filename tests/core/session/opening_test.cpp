@@ -284,6 +284,14 @@ TEST_CASE("A program stops waiting for an opening when the views have been missi
   CHECK(script.session().closed() == closes);
 }
 
+TEST_CASE("A program waits for an opening until the view after the one that lists its shard") {
+  Abandoned script;
+  script.claims(0, {0, 1, 5});
+  CHECK(script.session().busy());
+  script.claims(0, {0, 1, 5});
+  CHECK_FALSE(script.session().busy());
+}
+
 TEST_CASE("A client without views does not wait for an opening") {
   Script script{GENERATE(nodes(1), watched_nodes(1))};
   script.get(5);
