@@ -8,7 +8,7 @@ import signal
 import unittest
 from pathlib import Path
 
-from start_script import REFUSED, WithStandIns, hard_limit, write
+from start_script import REFUSED, WithStandIns, hard_limit, lock, write
 
 from programs import listens, main, wait_until
 
@@ -138,36 +138,44 @@ class Data(WithStandIns):
     def record(self, shards: int) -> None:
         (self.script.data / "server.yaml").write_text(f"cluster:\n  total_shards: {shards}\n")
 
-    def test_disproved_number(self) -> None:
-        """too few shards for the folders of another server are refused, and not recorded"""
-        self.shard(2, write(b"key"))
-        self.shard(10)
-        self.refused("at least 11 shards", status=REFUSED, NORIKV_SHARDS=10)
-        self.assertEqual(sorted(os.listdir(self.script.data)), ["lock", "lsm"])
-
-    def test_wrong_guess(self) -> None:
-        """a number that can't be checked causes a warning, and can be corrected until a key of the user is written"""
-        self.shard(0, write(b"key"))
+    def test_number_in_lock(self) -> None:
+        """data of another server needs the last number in its lock, and another one is not recorded"""
+        self.shard(0, lock(4) + lock(2) + write(b"norikv-client/lock/1423588", b"version=1;max_shards=8;") + write(b"key", b";shards=4;"))
         self.shard(1)
-        self.start()
-        self.assertRegex(self.script.log(), "WARNING.*2 or more shards.*can't check")
-        self.shard(3, write(b"norikv-client/offset/1/2"))
-        self.shard(0, write(b"key") + 2 * write(b"norikv-client/lock/1423588", b"version=1;state=free;new-field=?;"))
-        self.stop()
-        self.refused("at least 2 shards", status=REFUSED, NORIKV_SHARDS=1)
-        self.start(NORIKV_SHARDS=2)
-        self.shard(1, write(b"new key"))
-        self.stop()
-        self.refused("total_shards: 2", status=REFUSED)
+        for shards in (1, 4, 8):
+            self.refused(f"total_shards: 2; with NORIKV_SHARDS={shards}", status=REFUSED, NORIKV_SHARDS=shards)
+        self.assertEqual(sorted(os.listdir(self.script.data)), ["lock", "lsm"])
         self.start(NORIKV_SHARDS=2)
         self.assertNotIn("WARNING", self.script.log())
 
+    def test_no_number(self) -> None:
+        """keys without a recorded number are refused and not discarded, and the message says how to record it"""
+        log = self.shard(0, write(b"key"))
+        self.refused("run norikv count-shards", status=REFUSED, NORIKV_DAMAGED_DATA="discard")
+        self.assertTrue(log.exists())
+
+    def test_numbers_disagree(self) -> None:
+        """if server.yaml and the lock disagree, neither number starts or discards the data, and the advice works"""
+        log = self.shard(0, lock(2) + write(b"key"))
+        self.record(4)
+        (self.script.data / "lsm" / "damaged").touch()
+        for shards in (2, 4):
+            self.refused("server.yaml has 4 .* delete that file and set NORIKV_SHARDS=2", status=REFUSED,
+                         NORIKV_SHARDS=shards, NORIKV_DAMAGED_DATA="discard")
+        self.assertTrue(log.exists())
+        (self.script.data / "server.yaml").unlink()
+        self.start(NORIKV_SHARDS=2, NORIKV_DAMAGED_DATA="serve")
+
     def test_wrong_record(self) -> None:
-        """a recorded number that the data disproves is refused, and the right one is accepted"""
-        self.shard(3, write(b"key"))
-        self.record(2)
-        self.refused("at least 4 shards", status=REFUSED, NORIKV_SHARDS=2)
-        self.start()
+        """a recorded number that the user's keys disprove is refused, until a client has counted the right one"""
+        self.shard(2, write(b"key"))
+        self.shard(10, write(b"key"))
+        self.shard(11, write(b"norikv-client/offset/1/2"))
+        self.record(4)
+        self.refused("at least 11 shards", status=REFUSED)
+        (self.script.data / "server.yaml").unlink()
+        self.shard(0, lock(11))
+        self.start(NORIKV_SHARDS=11)
 
     def test_open_files(self) -> None:
         """nothing starts while a process has a file of the server open under any name; other files do not matter"""

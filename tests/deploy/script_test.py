@@ -7,7 +7,7 @@ import socket
 import time
 import unittest
 
-from start_script import REFUSED, WithStandIns, write
+from start_script import REFUSED, UNPRIVILEGED, WithStandIns, write
 
 from programs import endpoint, listens, main, wait_until
 
@@ -54,6 +54,21 @@ class Script(WithStandIns):
         self.await_event("warm ends")
         time.sleep(0.3)  # time for the first SIGINT
         (self.folder / "hold-server").unlink()
+        self.assertEqual(self.script.wait(), 0)
+        self.assertEqual(self.events()[2:], ["warm gets SIGTERM", "warm ends", *SERVER_STOPS])
+
+    def test_stop_during_opening(self):
+        """`norikv warm` gets one signal, and the server gets none until the openings have finished"""
+        for name in ("hold-warm", "opening"):
+            (self.folder / name).touch()
+        self.script.launch()
+        self.await_event("server starts")
+        self.await_event("warm starts")
+        self.script.process.terminate()
+        self.await_event("warm gets SIGTERM")
+        self.script.process.terminate()
+        time.sleep(0.5)  # time for further signals
+        (self.folder / "opening").unlink()
         self.assertEqual(self.script.wait(), 0)
         self.assertEqual(self.events()[2:], ["warm gets SIGTERM", "warm ends", *SERVER_STOPS])
 
@@ -138,6 +153,20 @@ class Script(WithStandIns):
         self.refused("set NORIKV_DAMAGED_DATA", status=REFUSED, NORIKV_DAMAGED_DATA="yes")
         (self.folder / "fail-check").touch()
         self.refused("HAProxy refuses")
+
+    def test_private_working_folder(self):
+        """the script leaves a working folder that it can't enter, unless that would change which data folder is meant"""
+        home = self.folder / "home"
+        home.mkdir()
+        in_private_folder = ["sh", "-c", 'chmod 700 "$0" && cd "$0" && chmod 0 . && exec "$@"', home, *UNPRIVILEGED]
+        self.refused("must be an absolute path", *in_private_folder, NORIKV_DATA_DIR="data")
+        self.start(*in_private_folder)
+        self.assertEqual(os.readlink(f"/proc/{self.script.child('haproxy.cfg')}/cwd"), "/")
+
+    def test_relative_path(self):
+        """a relative data folder is found from the working folder"""
+        self.start("env", "--chdir", self.folder, NORIKV_DATA_DIR="data")
+        self.assertTrue((self.folder / "data" / "lsm").is_dir())
 
     def test_addresses_in_use(self):
         """nothing starts while another program has one of the three addresses"""

@@ -3,8 +3,9 @@
 usage: stand_in.py FOLDER ROLE ARGUMENTS...
 
 While FOLDER/hold-ROLE exists, the server has no signal handler and `warm` does not end. With FOLDER/fail-ROLE it fails.
-The server logs the text of FOLDER/last-words when it ends. A proxy on another address than that in FOLDER/address is
-the script's trial, which has no events. With FOLDER/fail-trial no proxy can start.
+While FOLDER/opening exists, `warm` notes each signal and waits. The server logs the text of FOLDER/first-words when it
+starts, and that of FOLDER/last-words when it ends. A proxy on another address than that in FOLDER/address is the
+script's trial, which has no events. With FOLDER/fail-trial no proxy can start.
 """
 
 import os
@@ -26,6 +27,10 @@ def note(event):
 def on_signal(number, _frame):
     signal.signal(number, signal.SIG_IGN)
     note(f"gets {signal.Signals(number).name}")
+    if role == "warm" and (folder / "opening").exists():
+        signal.signal(number, lambda *_: note("gets another signal"))
+        while (folder / "opening").exists():
+            time.sleep(0.02)
     time.sleep(0.15)  # a script that does not wait goes on meanwhile
     if role == "server":
         print((folder / "last-words").read_text(), flush=True)
@@ -42,6 +47,12 @@ def listen(address: str) -> None:
     sys.exit(0)
 
 
+def accepts(address: str) -> bool:
+    host, port = address.split(":")
+    with socket.socket() as probe:
+        return probe.connect_ex((host, int(port))) == 0
+
+
 if "-c" in arguments:
     sys.exit((folder / "fail-check").exists())
 if role == "proxy":
@@ -51,17 +62,23 @@ if role == "proxy":
         listen(os.environ["NORIKV_LISTEN"])
 (folder / f"{role}.arguments").write_text(" ".join([*arguments, *os.environ]))
 signal.signal(signal.SIGTERM, on_signal)
+if role == "server":
+    print((folder / "first-words").read_text(), end="", flush=True)
 note("starts")
 while (folder / f"hold-{role}").exists():
     time.sleep(0.02)
 if (folder / f"fail-{role}").exists():
     sys.exit(3)
 if role == "warm":
+    while not accepts(arguments[arguments.index("--nodes") + 1]):
+        time.sleep(0.02)
     note("ends")
     sys.exit(0)
 signal.signal(signal.SIGINT, on_signal)
 if role == "server":
-    (Path(arguments[-1]).parent / "lsm").mkdir(exist_ok=True)
+    log = Path(arguments[-1]).parent / "lsm" / "shard-0" / "wal" / "000000.wal"
+    log.parent.mkdir(parents=True, exist_ok=True)
+    log.touch()
     listen(re.search(r"rpc_addr: (\S+)", Path(arguments[-1]).read_text())[1])
 else:
     listen(os.environ["NORIKV_LISTEN"])

@@ -13,6 +13,10 @@ from proxies import reserved_address  # noqa: E402
 
 REFUSED = 78  # the exit code that tells systemd not to try again
 REPLAY_LIMIT = 73_819_750  # the most that a shard replays without harm; a write counts as its key, its value and 64 bytes
+ENTRY_LIMIT = 131_062  # the most that a key and its value may have together
+READY, DROPPED = "INFO NoriKV server is ready\n", "WARN LsmEngine dropped without calling shutdown()!\n"  # of the server's log
+# Root obeys the modes of files under this wrapper.
+UNPRIVILEGED = ["setpriv", "--bounding-set=-dac_override,-dac_read_search,-fowner"] if os.geteuid() == 0 else []
 
 
 def number(value: int) -> bytes:
@@ -23,6 +27,11 @@ def write(key: bytes, value: bytes = b"value", ttl_ms: int = 0) -> bytes:
     """A put, as the server records it in its log. The script ignores the checksum, which can have any bytes."""
     flags = b"\2" + number(ttl_ms) if ttl_ms else b"\0"
     return number(len(key)) + number(len(value)) + flags + key + value + b"\n\0\xff\0"
+
+
+def lock(shards: int) -> bytes:
+    """The write with which a client records the proven number of shards."""
+    return write(b"norikv-client/lock/1423588", b"version=1;state=free;shards=%d;max_shards=%d;" % (shards, shards))
 
 
 def hard_limit(files: int) -> list[str]:
@@ -92,6 +101,7 @@ class WithStandIns(Case):
             (self.folder / program).write_text(f"#!/bin/sh\nexec '{sys.executable}' -S '{stand_in}' '{self.folder}' {role} \"$@\"\n")
             (self.folder / program).chmod(0o755)
         (self.folder / "events").touch()
+        (self.folder / "first-words").touch()
         self.report_free_space(10**7)  # the stand-in needs none
         self.script = self.use(StartScript(self.folder))
         (self.folder / "address").write_text(self.script.address)
