@@ -22,11 +22,12 @@ from programs import (KEY_OF_SHARD_1, NORIKV, PATIENCE, ROOT, Case, client, docu
 from proxies import TOKEN, certify
 
 sys.path.insert(0, str(ROOT / "tests" / "deploy"))
-from start_script import REFUSED, REPLAY_LIMIT, StartScript, hard_limit  # noqa: E402
+from start_script import ENTRY_LIMIT, REFUSED, REPLAY_LIMIT, StartScript, hard_limit  # noqa: E402
 
 ROUNDS = int(os.environ.get("NORIKV_TEST_ROUNDS", "1"))
 ONCE_EACH = {1: 1, 2: 1, 3: 1}
 NOT_FOUND, OTHER_ERROR = 1, 4  # exit codes of the command
+DROPPED = "LsmEngine dropped without calling shutdown()"
 UNSYNCED = 0.05  # seconds; the server may lose its last writes in a kill
 
 
@@ -209,29 +210,6 @@ class Deployment(WithScript):
         self.assertIn("HAProxy can't start", script.log())
         self.assertEqual(os.listdir(script.data), ["lock"])
 
-    def test_adopted_data(self) -> None:
-        """the folder of another server is refused while that runs, and a wrong guess can be corrected until a write"""
-        script = self.use(self.script(shards=2))
-        config = script.folder / "own.yaml"
-        config.write_text(f'{{node_id: node0, data_dir: "{script.data}", rpc_addr: "{script.address}", '
-                          f'http_addr: "{script.http_address}", cluster: {{seed_nodes: [], total_shards: 2}}}}')
-        with subprocess.Popen([os.environ["NORIKV_SERVER"], config], stdout=subprocess.DEVNULL) as server:
-            try:
-                with client(script, seconds=PATIENCE) as writer:
-                    self.expect(writer.call("put", KEY_OF_SHARD_1, "kept"), "ok")
-                self.refused(script, f"process {server.pid} has its files open", status=1)
-            finally:
-                server.send_signal(signal.SIGINT)
-        self.refused(script, "at least 2 shards", NORIKV_SHARDS=1)
-        script.start(NORIKV_SHARDS=3)
-        self.assertIn("can't check", script.log())
-        self.assertEqual(script.stop(), 0)
-        script.start()
-        self.assertEqual(self.use(client(script)).call("get", KEY_OF_SHARD_1), ("ok", "kept"))
-        self.put(script)
-        self.assertEqual(script.stop(), 0)
-        self.refused(script, "total_shards: 2", NORIKV_SHARDS=3)
-
     def test_tls(self):
         """with the TLS configuration of the manual only a client with certificate and token is served"""
         script = self.use(self.script(shards=2))
@@ -246,7 +224,7 @@ class Deployment(WithScript):
         self.terminate(script)
 
 
-class StoredData(WithScript):
+class WithCommand(WithScript):
     def norikv(self, script: StartScript, *arguments: str, entries: dict[str, str] | None = None) -> int:
         """Runs the command with `entries` as its input, and returns its exit code."""
         lines = "".join(json.dumps({"key": key, "value": value}) + "\n" for key, value in (entries or {}).items())
@@ -260,19 +238,84 @@ class StoredData(WithScript):
     def verify(self, script: StartScript, entries: dict[str, str]) -> None:
         self.assertEqual(self.norikv(script, "verify", "--format", "json", "-", entries=entries), 0)
 
-    def test_folder_of_0_10_0(self) -> None:
-        """the data folder of release 0.10.0 is served with all its keys, and takes writes"""
+    def unpack(self, script: StartScript, release: str) -> dict[str, str]:
+        """Gives the script a data folder with two shards, and returns its entries."""
         # That release's script and command wrote the archive: an import, a clean restart, a put, a del and a clean stop.
-        stored = {f"key-{number}": "v" * number**2 for number in range(100) if number != 2} | {"key-1": "changed"}
-        script = self.use(self.script(shards=2))
         script.data.mkdir()
-        subprocess.run(["tar", "--no-same-owner", "-C", script.data, "-xf", ROOT / "tests" / "deploy" / "data-0.10.0.tar.xz"], check=True)
+        archive = ROOT / "tests" / "deploy" / f"data-{release}.tar.xz"
+        subprocess.run(["tar", "--no-same-owner", "-C", script.data, "-xf", archive], check=True)
+        return {f"key-{number}": "v" * number**2 for number in range(100) if number != 2} | {"key-1": "changed"}
+
+
+class StoredData(WithCommand):
+    def test_folders_of_releases(self) -> None:
+        """the data folder of an earlier release is served with all its keys, and takes writes"""
+        for release in ("0.10.0", "0.11.0"):
+            with self.subTest(release), self.script(shards=2) as script:
+                stored = self.unpack(script, release)
+                script.start()
+                self.verify(script, stored)
+                self.assertEqual(self.norikv(script, "get", "key-2"), NOT_FOUND)
+                self.load(script, {"key-2": "new"})
+                self.assertEqual((script.data / "lsm").stat().st_mode & 0o077, 0)
+                self.terminate(script)
+
+    def test_damaged_folder_of_0_11_0(self) -> None:
+        """the mark with which release 0.11.0 records a crash still counts"""
+        script = self.use(self.script(shards=2))
+        self.unpack(script, "0.11.0")
+        (script.data / "lsm" / "damaged").touch()
+        self.refused(script, "did not stop cleanly")
+
+    def test_data_of_another_server(self) -> None:
+        """the folder of another server is refused while that runs, and needs the number that `count-shards` has recorded"""
+        script = self.use(self.script(shards=2))
+        stored = self.unpack(script, "0.10.0")  # its lock has no proven number
+        (script.data / "server.yaml").unlink()
+        self.refused(script, "run norikv count-shards")
+        config = script.folder / "own.yaml"
+        config.write_text(f'{{node_id: node0, data_dir: "{script.data}", rpc_addr: "{script.address}", '
+                          f'http_addr: "{script.http_address}", cluster: {{seed_nodes: [], total_shards: 2}}}}')
+        with subprocess.Popen([os.environ["NORIKV_SERVER"], config], stdout=subprocess.DEVNULL) as server:
+            try:
+                wait_until(lambda: listens(script.address), "the server listens")
+                self.assertEqual(self.norikv(script, "count-shards"), 0)
+                self.refused(script, f"process {server.pid} has its files open", status=1)
+            finally:
+                server.send_signal(signal.SIGINT)
+        self.refused(script, "total_shards: 2", NORIKV_SHARDS=4)
         script.start()
         self.verify(script, stored)
-        self.assertEqual(self.norikv(script, "get", "key-2"), NOT_FOUND)
-        self.load(script, {"key-2": "new"})
-        self.assertEqual((script.data / "lsm").stat().st_mode & 0o077, 0)
+        self.kill(script)
+
+    def test_idle_crash(self) -> None:
+        """a server that was only read has all its keys after a crash, but its missing shard is refused"""
+        script = self.use(self.script(shards=2))
+        stored = self.unpack(script, "0.11.0")
+        for _ in range(2):
+            script.start()
+            self.verify(script, stored)
+            self.kill(script)
+        (script.data / "lsm" / "shard-1").rename(script.folder / "aside")
+        self.refused(script, "shard 1 is missing", NORIKV_DAMAGED_DATA="discard")
+
+    def test_large_entry(self) -> None:
+        """the largest entry survives a restart; with one byte more the script warns and refuses, and the server would fail"""
+        key = "k" * 1024
+        largest = {key: "v" * (ENTRY_LIMIT - len(key))}
+        script = self.use(self.script(shards=1))
+        script.start()
+        self.load(script, largest)
         self.terminate(script)
+        script.start()
+        self.verify(script, largest)
+        self.assertEqual(self.norikv(script, "import", "--allow-large", "--format", "json", "-", entries={key: largest[key] + "v"}), 0)
+        wait_until(lambda: "received an entry of more than" in script.log(), "the script warns")
+        self.kill(script)
+        self.refused(script, "received an entry of more than")
+        alone = subprocess.run([os.environ["NORIKV_SERVER"], script.data / "server.yaml"], capture_output=True, text=True,
+                               timeout=PATIENCE, check=False)
+        self.assertIn("Incomplete record", alone.stderr)
 
     def test_crash(self) -> None:
         """a crash is refused once a key of the user is stored, and `discard` then gives an empty store that works"""
@@ -307,6 +350,52 @@ class StoredData(WithScript):
         self.verify(script, entries | one_percent)
         self.assertEqual(self.norikv(script, "put", "key", "value"), OTHER_ERROR)
         self.assertIn("Critical system pressure", script.log())
+
+
+class Replays(WithCommand):
+    def with_long_log(self) -> StartScript:
+        """Shard 1 needs seconds for its replay. Repeating a log stands for many writes."""
+        script = self.use(self.script(shards=2))
+        script.start()
+        self.load(script, {KEY_OF_SHARD_1: "value"})
+        self.terminate(script)
+        log = script.data / "lsm" / "shard-1" / "wal" / "000000.wal"
+        log.write_bytes(log.read_bytes() * 50_000)
+        return script
+
+    def await_replay(self, script: StartScript) -> None:
+        wait_until(lambda: "Creating shard 1" in script.log(), "the replay begins")
+        time.sleep(0.3)  # the server opens another log first
+        self.assertNotIn("Shard 1 created", script.log(), "the replay is too short for this test")
+
+    def test_stop_during_start(self) -> None:
+        """a stop during the start lets the replay finish, and an undisturbed start opens the shard once"""
+        script = self.with_long_log()
+        script.launch()
+        self.await_replay(script)
+        self.terminate(script)
+        self.assertIn("Shard 1 created", script.log())
+        script.start()
+        self.assertEqual(openings(script.log()), {1: 1})
+        self.kill(script)
+        self.assertNotIn(DROPPED, script.log())
+
+    def test_cancelled_replay(self) -> None:
+        """the data is damaged once a killed program has made the server drop an engine"""
+        script = self.with_long_log()
+        (script.folder / "norikv").write_text(f"#!/bin/sh\nexec sleep {2 * PATIENCE}\n")  # keeps the start from opening a shard
+        (script.folder / "norikv").chmod(0o755)
+        script.launch(PATH=f"{script.folder}:{os.environ['PATH']}")
+        wait_until(lambda: listens(script.private_address), "the server listens")
+        with subprocess.Popen([NORIKV, "get", KEY_OF_SHARD_1, "--nodes", script.private_address, "--timeout", "60s"],
+                              env=environment()) as reader:
+            try:
+                self.await_replay(script)
+            finally:
+                reader.kill()
+        wait_until(lambda: DROPPED in script.log(), "the server drops the engine")
+        self.assertEqual(script.stop(), 1)
+        self.refused(script, "dropped a shard's engine")
 
 
 if __name__ == "__main__":
