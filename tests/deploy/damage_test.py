@@ -12,7 +12,7 @@ from programs import listens, main, wait_until
 
 CRASHED = "damaged, because the server once did not stop cleanly.*Reload the data.*norikv import"
 OVERFULL = "damaged, because shard 1 has received more writes than survive a restart.*Reload the data.*norikv import"
-OVERSIZED = "damaged, because shard 1 has received an entry of more than 131,062 bytes"
+OVERSIZED = "damaged, because shard 1 has received an entry of about 128 KiB or more"
 OWN_WRITES = write(b"norikv-client/lock/1423588", b"version=1;state=free;") + write(b"norikv-client/offset/1/2", ttl_ms=60_000)
 
 

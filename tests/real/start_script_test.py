@@ -310,9 +310,9 @@ class StoredData(WithCommand):
         script.start()
         self.verify(script, largest)
         self.assertEqual(self.norikv(script, "import", "--allow-large", "--format", "json", "-", entries={key: largest[key] + "v"}), 0)
-        wait_until(lambda: "received an entry of more than" in script.log(), "the script warns")
+        wait_until(lambda: "received an entry of about" in script.log(), "the script warns")
         self.kill(script)
-        self.refused(script, "received an entry of more than")
+        self.refused(script, "received an entry of about")
         alone = subprocess.run([os.environ["NORIKV_SERVER"], script.data / "server.yaml"], capture_output=True, text=True,
                                timeout=PATIENCE, check=False)
         self.assertIn("Incomplete record", alone.stderr)
