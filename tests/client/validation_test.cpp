@@ -121,10 +121,12 @@ TEST_CASE("Only a build without the h2 transport refuses it, and says why") {
 
 TEST_CASE("The limit of an entry counts key and value together, and its refusal tells why and what to set") {
   const std::size_t limit = LimitOptions{}.entry_bytes;
-  CHECK_FALSE(client::check_entry(0, 0, 1));
-  CHECK_FALSE(client::check_entry(1024, limit - 1024, limit));
-  CHECK_FALSE(client::check_entry(max_key_size, max_value_size, 1'049'600));
-  const std::optional<Error> refused = client::check_entry(1024, limit - 1023, limit);
+  CHECK_FALSE(client::check_entry(0, 0, {}, 1));
+  CHECK_FALSE(client::check_entry(1024, limit - 1024, {}, limit));
+  CHECK_FALSE(client::check_entry(1024, limit - 1030, 1h, limit));
+  CHECK(client::check_entry(1024, limit - 1029, 1h, limit));
+  CHECK_FALSE(client::check_entry(max_key_size, max_value_size, {}, 1'049'600));
+  const std::optional<Error> refused = client::check_entry(1024, limit - 1023, {}, limit);
   REQUIRE(refused);
   CHECK(refused->code == ErrorCode::invalid_argument);
   CHECK_FALSE(refused->maybe_applied);

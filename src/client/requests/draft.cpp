@@ -128,7 +128,7 @@ Draft Drafts::put(std::string_view key, std::string_view value, const PutOptions
   draft.request.ticket.bytes += value.size();
   draft.request.expected = precondition.version;
   draft.check(check_value(value));
-  draft.check(check_entry(draft.key.size(), value.size(), client_.limits.entry_bytes));
+  draft.check(check_entry(draft.key.size(), value.size(), options.ttl, client_.limits.entry_bytes));
   draft.check(check_ttl("PutOptions::ttl", options.ttl, options.unenforced));
   if (options.precondition) draft.check(check_precondition("PutOptions::precondition", precondition));
   set_idempotency(draft, "PutOptions::idempotency_key", options.idempotency_key);

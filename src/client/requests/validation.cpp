@@ -180,15 +180,18 @@ std::optional<Error> check_value(std::string_view value) {
   return invalid("the value has " + std::to_string(value.size()) + " bytes; the server takes at most 1048576");
 }
 
-std::optional<Error> check_entry(std::size_t key_size, std::size_t value_size, std::size_t limit) {
+std::optional<Error> check_entry(std::size_t key_size, std::size_t value_size, const std::optional<Duration>& ttl,
+                                 std::size_t limit) {
+  constexpr std::size_t ttl_size = 6;  // in the server's log, for the milliseconds of up to ten years
   const std::size_t size = key_size + value_size;
-  if (size <= limit) return std::nullopt;
-  Error error =
-      invalid_option("LimitOptions::entry_bytes",
-                     "is " + std::to_string(limit) + ", and key and value have " + std::to_string(size) +
-                         " bytes together: after a restart NoriKV 0.1.0 can't open a shard that was given more than " +
-                         std::to_string(LimitOptions{}.entry_bytes) +
-                         "; for a server that can, set the option to at most " + std::to_string(max_entry_size));
+  if (size + (ttl ? ttl_size : 0) <= limit) return std::nullopt;
+  const std::string with_ttl = ttl ? ", and the time to live " + std::to_string(ttl_size) + " more" : "";
+  Error error = invalid_option(
+      "LimitOptions::entry_bytes",
+      "is " + std::to_string(limit) + ", and key and value have " + std::to_string(size) + " bytes together" +
+          with_ttl + ": after a restart NoriKV 0.1.0 can't open a shard that was given more than " +
+          std::to_string(LimitOptions{}.entry_bytes) + "; for a server that can, set the option to at most " +
+          std::to_string(max_entry_size));
   // A URL can't set this limit, so its user needs the way to the field.
   error.message = "limits.entry_bytes in the client's options " + error.problem;
   return error;

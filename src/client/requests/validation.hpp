@@ -32,7 +32,8 @@ void trim(std::vector<std::string>& nodes);
 [[nodiscard]] std::optional<Error> check_key(std::string_view key, std::string_view prefix = {});
 [[nodiscard]] std::optional<Error> check_value(std::string_view value);
 /// Key and value of one write together, against `LimitOptions::entry_bytes`.
-[[nodiscard]] std::optional<Error> check_entry(std::size_t key_size, std::size_t value_size, std::size_t limit);
+[[nodiscard]] std::optional<Error> check_entry(std::size_t key_size, std::size_t value_size,
+                                               const std::optional<Duration>& ttl, std::size_t limit);
 /// `not_supported` unless the caller knows that the server does not enforce it.
 [[nodiscard]] std::optional<Error> check_ttl(std::string_view field, const std::optional<Duration>& ttl,
                                              bool unenforced);
