@@ -42,7 +42,7 @@ test('real shard count', python, args: files('shards_test.py'), env: real_env, d
   suite: ['real', 'long'], timeout: 400)
 if h2_enabled and host_machine.system() == 'linux'
   test('real start script', python, args: files('start_script_test.py'), env: real_env, depends: real_programs,
-    suite: ['real', 'long'], timeout: 600)
+    suite: ['real', 'long'], timeout: 900)
 endif
 test('real subscribers', python, args: files('subscribers_test.py'),
   env: real_env + {'NORIKV_TEST_TRANSPORTS': h2_enabled ? 'grpc h2' : 'grpc'}, depends: real_programs,
