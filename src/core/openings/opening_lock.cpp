@@ -180,7 +180,7 @@ void OpeningLock::on_not_stored(const Written& written, TimePoint now) {
     if (++used_creations_ < most_removals && took < now - written.answered + server::fastest_commit) return;
   }
   next_write_ = now + random_.jitter(server::contention_jitter);
-  if (access_ == Access::denied) return;  // As `failing`, it would open shards without the lock.
+  if (access_ == Access::denied && !written.is_acknowledged) return;  // As `failing` it would not wait for others.
   const bool is_ignored = has_worked_ != Worked::writes && !written.is_acknowledged && 2 * took >= short_timeout;
   failed_writes_ += is_ignored ? max_failed_writes / 2 : 1;
   if (failed_writes_ >= max_failed_writes) give_up(Access::failing);

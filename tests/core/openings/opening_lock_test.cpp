@@ -424,4 +424,18 @@ TEST_CASE("A denied client tries the lock again each second, but only while an o
   CHECK(world.is_held());
 }
 
+TEST_CASE("A client that was denied once stops waiting for others if the server acknowledges and drops its writes") {
+  World world;
+  world.write_status = Status::denied;
+  world.run_with_views(1s);
+  REQUIRE(world.lock.access() == Access::denied);
+
+  world.situation.is_left_to_others = true;
+  world.write_status = Status::ok;
+  world.write_time = 100ms;
+  world.drops_writes = true;
+  world.run_with_views(5s);
+  CHECK(world.lock.access() == Access::failing);
+}
+
 }  // namespace norikv::core::opening_lock_test
