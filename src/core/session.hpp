@@ -377,6 +377,7 @@ class Session {
     Call call;
     std::uint32_t lane = 0;
     TimePoint at{};
+    CallId follows{};  // a large write, whose answer it awaits until `at`
   };
   struct Closing {
     bool begun = false;

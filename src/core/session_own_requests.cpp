@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <memory>
+#include <ranges>
 #include <span>
 #include <utility>
 
@@ -31,6 +32,17 @@ OwnAnswer answer_of(const CallRecord& call, const Reply& reply) {
   if (!success) return {};
   if (call.method == wire::Method::get) return {Status::ok, std::get<std::optional<Entry>>(std::move(*success))};
   return {Status::ok, std::nullopt, std::get<Version>(*success)};
+}
+
+/// The latest write to this lane that a slow link may still be carrying; `CallId{}` if there is none.
+CallId large_write_in_flight(const Calls& calls, std::size_t node, std::uint32_t lane, std::uint32_t lanes) {
+  constexpr std::size_t large = 4096;  // At 128 kbit/s this takes as long as the pause between renewals of the lock.
+  for (const CallId id : calls.ids() | std::views::reverse) {
+    const CallRecord& call = calls.at(id);
+    const bool is_large_put = call.method == wire::Method::put && call.bytes >= large;
+    if (is_large_put && call.node == node && jump_hash(call.key, lanes) == lane) return id;
+  }
+  return {};
 }
 
 }  // namespace
@@ -86,15 +98,23 @@ CallId Session::send_own(std::size_t node, const OwnRequest& request, CallRecord
     env_.out.actions.emplace_back(std::move(call));
     return id;
   }
-  // The server would lose one of two writes that are close together.
+  // The server would lose one of two writes that arrive close together. Behind a large write no gap survives a slow
+  // link, so this one waits for its answer. That wait is short, because the lock must be renewed in time.
   const std::uint32_t lane = jump_hash(key, lane_count());
-  delayed_writes_.push_back({std::move(call), lane, writes_.reserve_gap(lane, now)});
+  const CallId follows = large_write_in_flight(calls_, node, lane, lane_count());
+  const TimePoint at = follows == CallId{} ? writes_.reserve_gap(lane, now) : now + request.timeout / 3;
+  delayed_writes_.push_back({std::move(call), lane, at, follows});
   start_delayed_writes(now);
   return id;
 }
 
 /// Comes before the user's writes of the same turn, which then wait.
 void Session::start_delayed_writes(TimePoint now) {
+  for (DelayedWrite& write : delayed_writes_) {
+    if (write.follows == CallId{} || calls_.find(write.follows) != nullptr) continue;
+    write.follows = {};
+    write.at = writes_.reserve_gap(write.lane, now);
+  }
   const auto is_delayed = [now](const DelayedWrite& write) { return now < write.at; };
   const auto due = std::stable_partition(delayed_writes_.begin(), delayed_writes_.end(), is_delayed);
   for (DelayedWrite& write : std::span{due, delayed_writes_.end()}) {

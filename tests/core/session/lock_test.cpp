@@ -154,4 +154,29 @@ TEST_CASE("After a new token a client that has bypassed the lock reads it before
   CHECK_FALSE(script.answer_lock(held(1), 1s));
 }
 
+// On a slow link it would arrive right behind that write, and the server would lose one of the two.
+TEST_CASE("A write of the lock waits briefly for the answer to a large write of its shard") {
+  const bool is_answered = GENERATE(false, true);
+  Locking script;
+  script.claims(0, {0, 2});
+  script.get(1);
+  script.answer(script.expect(a_get), held(1));
+  script.update(0, [](const auto&) { return Change::store(std::string(100'000, 'x')); });
+  script.answer(script.expect(a_get), missing());
+  const OnWire large = script.expect(a_put);
+  script.wait(100ms);
+  while (!script.quiet()) {
+    const OnWire read = script.expect(a_get);
+    script.answer(read, is_of_lock(read) ? found("version=1;state=free;shards=16;") : missing());
+  }
+
+  script.wait(100ms);
+  CHECK(script.quiet());
+  if (is_answered)
+    script.answer(large, status(3, "refused"));
+  else
+    script.wait(100ms);
+  CHECK(is_of_lock(script.expect(a_put)));
+}
+
 }  // namespace norikv::core_session_lock_test
