@@ -10,14 +10,21 @@
 namespace norikv::core {
 namespace {
 
-constexpr std::string_view has_overwritten =
-    "this write was stored over another client's, which came after the condition was checked";
-
 /// Appends a part to the message. The first part that has a cause determines the cause of the error.
 void add(Error& error, ErrorCause cause, std::string_view text) {
   if (error.cause == ErrorCause::none) error.cause = cause;
   if (!error.message.empty()) error.message += "; ";
   error.message += text;
+}
+
+/// A new leader can return an old value, so with several nodes the overwritten entry may be this client's own.
+void add_overwrite(Error& error, const ErrorFacts& facts) {
+  if (facts.has_several_nodes) {
+    return add(error, ErrorCause::write_unconfirmed,
+               "this write was stored over an entry that the check of its condition has not seen");
+  }
+  add(error, ErrorCause::concurrent_write,
+      "this write was stored over another client's, which came after the condition was checked");
 }
 
 bool is_unanswered(ErrorCode code) { return code == ErrorCode::unavailable || code == ErrorCode::deadline_exceeded; }
@@ -226,9 +233,9 @@ void add_ending(Error& error, const ErrorFacts& facts) {
       return add(error, ErrorCause::concurrent_write,
                  "another client's write has replaced this one, and may be an update of the older value");
     case Ending::overwrote:
-      return add(error, ErrorCause::concurrent_write, has_overwritten);
+      return add_overwrite(error, facts);
     case Ending::restored:
-      add(error, ErrorCause::concurrent_write, has_overwritten);
+      add_overwrite(error, facts);
       return say("the other value is back, but this one could be read meanwhile");
     case Ending::read_denied:
       add(error, ErrorCause::read_denied,
@@ -249,7 +256,7 @@ void add_ending(Error& error, const ErrorFacts& facts) {
 }
 
 void add_outcome_of_write(Error& error, const ErrorFacts& facts) {
-  if (facts.write.has_overwritten) return add(error, ErrorCause::concurrent_write, has_overwritten);
+  if (facts.write.has_overwritten) return add_overwrite(error, facts);
   if (drops_writes(facts) || facts.ending == Ending::replaced) return;
   if (facts.write.acknowledged)
     add(error, ErrorCause::write_unconfirmed, "the write was acknowledged, but could not be confirmed");

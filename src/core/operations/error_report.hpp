@@ -89,6 +89,7 @@ struct ErrorFacts {
   std::optional<Obstacle> outage{};  ///< Set if connecting to every node fails at present.
   std::string named_leader{};        ///< The leader that the last refusal has named; empty if it has named none.
   bool has_only_down_nodes = false;  ///< The health of every node is `down`.
+  bool has_several_nodes = false;    ///< The client's list of nodes has more than one.
   bool lacks_token = false;          ///< The operation has no request in flight, and operations wait for a token.
 };
 

@@ -78,6 +78,20 @@ TEST_CASE("An update that has overwritten an unseen write in its last round fail
   CHECK(script.quiet());
 }
 
+// The entry may be this client's own, which a new leader shows only after the first read.
+TEST_CASE("With several nodes a write that is stored over an unseen entry blames no other client") {
+  ClientOptions options = confirming(Confirm::always);
+  options.nodes.push_back(address_of(1));
+  Checked script{options};
+  const auto update = script.update(0, store, {.max_rounds = 1});
+  script.read(found("old", 3));
+  script.commit(script.expect(a_put), found("earlier", 4));
+  script.read(found("value", 5));
+  CHECK(update.failed_with(ErrorCode::precondition_failed));
+  CHECK(update.error().maybe_applied);
+  CHECK(update.error().cause == ErrorCause::write_unconfirmed);
+}
+
 TEST_CASE("A recheck does not fail the write of a key's only writer") {
   Checked script;
   const auto update = script.update(0, store);
