@@ -65,7 +65,9 @@ void Guarantees::check_repair_was_tried(const ObservedOperation& operation) cons
   const ObservedRequest* const put = operation.stored_put();
   if (put == nullptr || operation.first_repair() != nullptr || operation.users_key) return;
   const Error& error = *operation.error;
-  if (error.code != ErrorCode::precondition_failed || error.cause != ErrorCause::concurrent_write) return;
+  // With several nodes the error of an overwrite has another cause.
+  const bool has_met_other = error.cause == ErrorCause::concurrent_write || error.message.contains("was stored over");
+  if (error.code != ErrorCode::precondition_failed || !has_met_other) return;
   const ObservedRequest& read_back = *operation.read_before_repair();
   if (agenda_.now() >= std::min(*read_back.ended + repair_window, operation.deadline)) return;
   if (std::ranges::any_of(operation.requests, &ObservedRequest::unanswered)) return;
