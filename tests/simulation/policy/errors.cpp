@@ -18,11 +18,24 @@ bool found_no_connection(const Error& error) {
          !error.maybe_applied && error.phase != Phase::awaiting_token;
 }
 
+// With several nodes the client does not say whose entry a conditional write has overwritten.
+bool has_met_other_write(const Error& error) {
+  return error.cause == ErrorCause::concurrent_write || error.message.contains("was stored over");
+}
+
 // Whether a write has ended because of what a read of its key has shown.
 bool ended_by_read(const OperationRecord& operation) {
   const ErrorCode code = operation.error->code;
   return (code == ErrorCode::aborted && operation.was_read_back()) ||
          (code == ErrorCode::precondition_failed && operation.has_just_read());
+}
+
+// A write that has waited for most of its time is not sent if the rest is too short for an answer. After a backoff it
+// then ends with the failure that has made it wait, instead of `overloaded`.
+bool was_too_late(const OperationRecord& operation, TimePoint now) {
+  const bool has_paused = operation.last_answered().ended < now;
+  return operation.is_write() && operation.error->code == ErrorCode::unavailable && !operation.error->maybe_applied &&
+         has_paused && operation.deadline - now < now - operation.submitted;
 }
 
 // Whether a vector write has failed because the node has acknowledged it without saying that it keeps it.
@@ -56,8 +69,8 @@ void Policy::check_end(const OperationRecord& operation) const {
   check_maybe_applied(operation);
   if (operation.had_late_reply || operation.unserved_lock_reads > 0) return;
   check_attempts(operation);
-  if (operation.has_failed_fast()) return;  // a guarantee judges that
-  if (operation.stored_put() != nullptr && operation.error->cause == ErrorCause::concurrent_write) return;  // likewise
+  if (operation.has_failed_fast()) return;                                                 // a guarantee judges that
+  if (operation.stored_put() != nullptr && has_met_other_write(*operation.error)) return;  // likewise
   check_code(operation);
   check_retried(operation);
 }
@@ -156,6 +169,7 @@ void Policy::check_retried(const OperationRecord& operation) const {
   if (operation.error->code == ErrorCode::unauthenticated && source_failed(operation)) return;
   const AttemptRecord& last_attempt = operation.last_answered();
   const Meaning& last = last_attempt.meaning;
+  if (was_too_late(operation, agenda_.now())) return;
   const RetryOptions& retry = scenario_.options.retry;
   const bool repeatable = !last_attempt.is_write() || operation.may_repeat() || last.definite;
   if (operation.looks == Looks::update && last_attempt.is_write() &&

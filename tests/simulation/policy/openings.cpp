@@ -11,17 +11,22 @@ bool Policy::may_be_open(const OnWire& call) const {
   return call.shard == 0 || (node != open_.end() && node->second.shards.contains(call.shard));
 }
 
-void Policy::check_opening(OnWire& latest, const core::Call& call) const {
+void Policy::check_opening(OnWire& latest, const core::Call& call, const core::ClusterState& state) const {
   if (wire::is_vector(call.method) || call.method == wire::Method::snapshot_shard) return;
   latest.cold = !may_be_open(latest);
   latest.runs_on = !writes(call.method) && call.deadline == agenda_.now() + std::chrono::minutes{1};
+  const auto node = static_cast<std::size_t>(state.find(call.address));
+  latest.opens_its_shard =
+      latest.runs_on &&
+      std::ranges::count(state.shard_knowledge().may_open(node, latest.shard, latest.key), latest.shard) > 0;
   latest.overdue = agenda_.now() + scenario_.options.retry.attempt_timeout;
   if (!latest.cold) return;
   const std::string place = "shard " + std::to_string(latest.shard) + " on " + call.address;
   if (!writes(call.method) && !latest.runs_on)
     fail("opening-aborted", "a read does not have a minute to open " + place);
   for (const auto& [id, other] : on_wire_) {
-    if (&other != &latest && (other.cold || other.runs_on) && other.node == latest.node && other.shard == latest.shard)
+    if (&other != &latest && (other.cold || other.opens_its_shard) && other.node == latest.node &&
+        other.shard == latest.shard)
       fail("opened-twice", "two requests at once may open " + place);
   }
 }

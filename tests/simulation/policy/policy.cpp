@@ -98,7 +98,7 @@ void Policy::started(const core::Call& call, OperationRecord* owner, std::size_t
   const auto request = decode_request(call.method, *call.payload + call.suffix);
   entry.shard = owner != nullptr ? owner->shard : shard_of(request->write.key, scenario_.cluster.total_shards);
   entry.key = key_hash(request->write.key);
-  check_opening(entry, call);
+  check_opening(entry, call, state);
   entry.is_own = is_for_own_key(call);
   if (entry.is_own) {
     entry.is_of_lock = request->write.key == util::lock_key;
@@ -114,7 +114,10 @@ void Policy::started(const core::Call& call, OperationRecord* owner, std::size_t
   Belief belief = belief_of(before, after, entry.shard);
   belief.doubted = belief_of(after, after, entry.shard).known() && !state.leader_is_confirmed(entry.shard);
   if (owner == nullptr) {
-    entry.searches = !belief.known();
+    // A read that is repeated in the other dialect is part of a search only if it was that before.
+    const std::optional<OnWire> refused = std::exchange(refused_probe_, std::nullopt);
+    const bool is_repetition = refused && refused->node == node && refused->key == entry.key;
+    entry.searches = !belief.known() && (!is_repetition || refused->searches);
     if (entry.searches) check_single_search(entry.shard);
     return;
   }
@@ -217,6 +220,8 @@ const OperationRecord* Policy::replied(const core::Reply& reply) {
     entry.given_up = entry.operation->attempts[entry.attempt].given_up = true;
   const Meaning meaning = meaning_of(reply, entry.method);
   const bool answered = is_answer(reply, meaning);
+  refused_probe_.reset();
+  if (entry.operation == nullptr && meaning.kind == Class::unknown_level) refused_probe_ = entry;
   if (!entry.is_of_lock || reply.status != core::grpc_status::unauthenticated)
     token_answered(entry.token, reply, answered);
   if (reply.sent != core::Sent::refused_unprocessed) count_silence(entry, answered);

@@ -110,6 +110,7 @@ class Policy {
     std::int32_t leader = -1;        // ... which is this one
     bool leader_doubted = false;     // at the end of the last turn
     bool cold = false;               // nothing had shown that its shard is open
+    bool opens_its_shard = false;    // it runs on for that, and not only for shards under other numbers
     bool runs_on = false;            // see `AttemptRecord`
     TimePoint overdue{};             // if it runs on: when another `attempt_timeout` has passed
   };
@@ -146,7 +147,7 @@ class Policy {
   void check_not_denied(const OperationRecord& operation) const;
   void check_spacing(const OperationRecord& operation) const;
   void check_lane(const OperationRecord& operation);
-  [[nodiscard]] static bool holds_place(const OperationRecord& operation);
+  [[nodiscard]] bool holds_place(const OperationRecord& operation) const;
   void check_order(const OperationRecord& operation) const;
 
   // cluster_view.cpp: checks on the client's view of the cluster
@@ -160,7 +161,7 @@ class Policy {
     bool streams = false;            // a stream delivers views
   };
   [[nodiscard]] bool may_be_open(const OnWire& call) const;
-  void check_opening(OnWire& latest, const core::Call& call) const;
+  void check_opening(OnWire& latest, const core::Call& call, const core::ClusterState& state) const;
   void check_cancel(const OnWire& call) const;
   void learn_open_shards(const OnWire& call, const core::Reply& reply, const Meaning& meaning);
   void learn_open_shards(std::size_t node, const wire::View& view);
@@ -218,6 +219,7 @@ class Policy {
   std::deque<OperationRecord> operations_;
   std::vector<std::uint64_t> pending_;
   std::map<core::CallId, OnWire> on_wire_;
+  std::optional<OnWire> refused_probe_;  // if the latest reply has refused its name of the consistency level
   struct WriteOnServer {
     std::uint64_t operation = 0;
     std::size_t attempt = 0;

@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <set>
+#include <span>
 
 #include "simulation/policy/policy.hpp"
 
@@ -99,9 +100,12 @@ void Policy::check_lane(const OperationRecord& operation) {
 
 /// Whether the operation certainly holds a slot in its lane, because it waits for a read of its key. After a read-back
 /// it may have ended, with its callback still queued.
-bool Policy::holds_place(const OperationRecord& operation) {
+bool Policy::holds_place(const OperationRecord& operation) const {
   if (!operation.is_write() || operation.is_snapshot() || operation.was_read_back()) return false;
-  return std::ranges::any_of(operation.attempts, [](const auto& each) {
+  // A read becomes an opening if the node may have restarted since it was sent. It then stays in flight when its
+  // operation ends or goes on to the next step.
+  if (operation.cancelled || operation.deadline <= agenda_.now() || operation.has_just_read()) return false;
+  return std::ranges::any_of(std::span{operation.attempts}.subspan(operation.step), [](const auto& each) {
     return !each.is_write() && !each.ended && !each.given_up && !each.runs_on;
   });
 }

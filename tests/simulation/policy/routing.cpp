@@ -179,9 +179,13 @@ void Policy::check_moved(const core::ClusterState& state) {
       return static_cast<std::int32_t>(other.second.node) == entry.leader && other.second.shard == entry.shard &&
              !state.shard_knowledge().may_open(*state.known_leader(entry.shard), entry.shard, entry.key).empty();
     };
+    // At its only node the client takes the lock, for which a request waits unless its shard is certainly open.
+    const bool needs_lock =
+        entry.moved && members_.size() == 1 && scenario_.options.connection.watch_topology &&
+        !state.shard_knowledge().finds_open(*state.known_leader(entry.shard), entry.shard, entry.key);
     // A write is not cancelled until a view has shown that its shard exists.
     const bool doubted = (writes(entry.method) && entry.shard >= state.shard_knowledge().possible().least) ||
-                         !state.leader_is_confirmed(entry.shard) ||
+                         !state.leader_is_confirmed(entry.shard) || needs_lock ||
                          (entry.moved && std::ranges::any_of(on_wire_, may_open));
     const bool was_doubted = std::exchange(entry.leader_doubted, doubted);
     if (entry.moved && (was_doubted || entry.leader_doubted)) entry.moved = agenda_.now();
