@@ -188,9 +188,13 @@ void Bulk::on_error(Item& item, Error error, TimePoint now) {
   const Stall stall = context_.scheduler.on_failure(item, error, now);
   if (stopped_ && (error.code == ErrorCode::cancelled || error.code == ErrorCode::closed || may_go_on)) {
     if (writes() && !error.maybe_applied) return skip(item, now);
-    error.code = tally_.stopped()->code;
-    error.message = tally_.stopped()->message;
-    error.cause = tally_.stopped()->cause;
+    const Error& why = *tally_.stopped();
+    error.code = why.code;
+    // The error names this entry's shard, which must not be blamed for the writes that another one drops.
+    if (why.cause != ErrorCause::writes_dropped || why.shard == error.shard) {
+      error.message = why.message;
+      error.cause = why.cause;
+    }
   }
   const std::uint32_t shard = item.demand.shard;
   tally_.on_failed(item.entry.first, take_indices(item), error);

@@ -106,4 +106,21 @@ TEST_CASE("The result of a bulk call describes a sequential run, and writing its
   }
 }
 
+TEST_CASE("A call that stops because a shard drops writes does not say so of an interrupted entry's shard") {
+  ClientOptions options = one_node();
+  options.writes.confirm = Confirm::always;
+  World world{options};
+  world.serve = [](const Seen& seen) {
+    if (seen.method == wire::Method::get) return Service{1ms, test::missing()};
+    return seen.shard == 1 ? Service{50ms, test::written(1)} : Service{std::nullopt};
+  };
+  flow::BulkOrder order = world.order(core::Effect::write, 2);
+  order.max_failures = 1;
+  const BulkResult result = world.run(std::move(order));
+  REQUIRE(result.failed.size() == 2);
+  CHECK(result.failed[1].error.cause == ErrorCause::writes_dropped);
+  CHECK(result.failed[0].error.shard == 0U);
+  CHECK(result.failed[0].error.cause != ErrorCause::writes_dropped);
+}
+
 }  // namespace norikv::flow_test
