@@ -37,11 +37,15 @@ void Policy::check_repeat(const OperationRecord& operation, std::size_t node) co
     fail("pushback", operation, "it comes back to " + address_of_node(node) + ", which asked for a longer pause");
   if (operation.attempts.size() == operation.step) return;  // the next stage of a write, not a retry
   if (last.meaning.kind == Class::success) fail("attempt-after-end", operation, "it is repeated after a success");
-  // A concurrent request may still be answered, or was answered just afterwards with a rejected token, which permits a
-  // retry.
-  const bool alone = std::none_of(
-      operation.attempts.begin(), operation.attempts.end(),
-      [&](const AttemptRecord& other) { return &other != &last && (!other.ended || other.answered > last.answered); });
+  // A concurrent request, which can be a read of the lock, may still be answered. Or it was answered just afterwards
+  // with a rejected token, which permits a retry.
+  const bool reads_lock =
+      std::ranges::any_of(on_wire_, [&](const auto& each) { return each.second.stands_in_for == &operation; });
+  const bool alone =
+      !reads_lock &&
+      std::none_of(operation.attempts.begin(), operation.attempts.end(), [&](const AttemptRecord& other) {
+        return &other != &last && (!other.ended || other.answered > last.answered);
+      });
   const bool renews =
       last.token > 0 && last.meaning.code == ErrorCode::unauthenticated && !second_token_refused(operation);  // once
   if (alone && last.meaning.kind == Class::permanent && !renews &&
