@@ -55,6 +55,9 @@ class FlowWorld {
     if ((scenario_.health == Health::healthy || scenario_.health == Health::restarts) &&
         servers_.openings().overlapping() > 0)
       guarantees_.fail("opened-twice", "a node opened a shard twice at once");
+    // The users pass a grace to their close, which may cut an opening short.
+    if (scenario_.health == Health::healthy && !host_.closing() && servers_.openings().cancelled() > 0)
+      guarantees_.fail("opening-cancelled", "the client has cancelled an opening");
   }
 
   void close() {

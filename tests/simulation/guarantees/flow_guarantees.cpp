@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <chrono>
 
 #include <fmt/format.h>
 
@@ -16,6 +17,13 @@ using Told = Asked::Outcome;
 constexpr std::uint64_t max_entries_ahead = 5000;
 
 Told told_by(const Error& error) { return error.maybe_applied ? Told::maybe_applied : Told::not_applied; }
+
+// `BulkOptions::timeout` stops for a slow link, but only for a minute.
+bool has_outlasted_slow_link(const BulkResult::Failed& failed) {
+  return failed.error.code == ErrorCode::deadline_exceeded &&
+         std::ranges::any_of(failed.error.attempts,
+                             [](const Attempt& each) { return each.duration >= std::chrono::minutes{1}; });
+}
 
 bool has_wrong_hint(const FlowScenario& scenario) {
   const ClientOptions& options = scenario.options;
@@ -181,8 +189,9 @@ void FlowGuarantees::check_success(std::size_t number, const BulkResult& result)
     const auto was_lost = [&](const Write& write) {
       return write.number >= bulk.first + failed.index && write.record->applied == 0;
     };
-    return !entry.valid || (!entry.repeatable && failed.error.cause == ErrorCause::write_unconfirmed &&
-                            std::ranges::any_of(writes_[entry.key], was_lost));
+    return !entry.valid || has_outlasted_slow_link(failed) ||
+           (!entry.repeatable && failed.error.cause == ErrorCause::write_unconfirmed &&
+            std::ranges::any_of(writes_[entry.key], was_lost));
   };
   if (static_cast<std::size_t>(std::ranges::count_if(result.failed, must_fail)) >= bulk.max_failures) return;
   if (is_healthy && bulk.excuses.empty() && sent_again_[number] > 1 + bulk.count / 8) {
@@ -197,6 +206,8 @@ void FlowGuarantees::check_success(std::size_t number, const BulkResult& result)
   for (const BulkResult::Failed& failed : result.failed) {
     if (!must_fail(failed)) unexpected(failed.error);
   }
+  // After such a timeout the call skips the other entries of the shard.
+  if (std::ranges::any_of(result.failed, has_outlasted_slow_link)) return;
   // A source that fails ends the bulk call only after the earlier entries have been written.
   const bool was_interrupted = std::ranges::any_of(bulk.excuses, [](auto code) { return code != source_failure; });
   if (!was_interrupted && (!result.not_tried.empty() || result.taken < bulk.supplied))
