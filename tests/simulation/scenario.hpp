@@ -96,6 +96,8 @@ struct Scenario {
   bool from_url = false;  ///< The options are those of a URL, with or without a hint at the number of shards.
   core::OwnKeys own_keys = core::OwnKeys::used;  ///< Of a client with a `FlowHost`.
   bool may_write = true;                         ///< Otherwise a proxy denies the client's writes.
+  bool stays = false;           ///< The program tells its client that it will wait for the close, as the command does.
+  bool awaits_openings = true;  ///< Of a program in the shared scenario, when it closes its client.
   Faults faults;
   Dialects dialects;
   TokenBehaviour tokens;  ///< In use if the options have a source.

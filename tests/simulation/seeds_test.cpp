@@ -41,6 +41,20 @@ TEST_CASE("Seeds 13691, 19508 and 26018: an offset that is only likely is measur
   for (const std::uint64_t seed : {13691U, 19508U, 26018U}) check_shared_seed(seed);
 }
 
+// The writes of the lock arrived right behind a large write on a slow link, which the server lost each time.
+TEST_CASE("Seed 8154: the renewals of the lock do not make a large write fail") { check_flow_seed(8154); }
+
+// A new leader showed the client's own earlier write late, and the error blamed another client.
+TEST_CASE("Seeds 4322 and 13488: with several nodes an overwritten entry need not be another client's") {
+  for (const std::uint64_t seed : {4322U, 13488U}) check_seed(seed);
+}
+
+// A bulk call stopped because one shard dropped writes, and the error of an entry in flight said so of another shard.
+TEST_CASE("Seed 13397: an interrupted entry does not blame its own shard for dropped writes") { check_seed(13397); }
+
+// A proxy denied one write of the lock, shard 0 dropped the later ones, and the client waited for others for ever.
+TEST_CASE("Seed 15579: an acknowledged write of the lock ends a denial") { check_seed(15579); }
+
 // The lock named an epoch from before a restart, and a measurement waited for the view with that epoch.
 TEST_CASE("Seed 27684: a lone writer's update succeeds after an early restart") { check_shared_seed(27684); }
 
@@ -240,5 +254,51 @@ TEST_CASE("Seed 8175: the end of an outage precedes the node's views") { check_s
 TEST_CASE("Seeds 202, 558 and 571: a turn reads the key of an update that has timed out") {
   for (const std::uint64_t seed : {202U, 558U, 571U}) check_seed(seed);
 }
+
+// A read became an opening after it was sent, and stayed in flight. The check thought that its write still waited.
+TEST_CASE("Seeds 9238, 14078 and 15094: a read that its write has left behind holds no place") {
+  for (const std::uint64_t seed : {9238U, 14078U, 15094U}) check_seed(seed);
+}
+
+// A read might have opened a shard under another number, and the check counted it for its own shard, which was open.
+TEST_CASE("Seed 19488: a read that runs on need not be opening its own shard") { check_seed(19488); }
+
+// The check took the reads that were left for a turn for searches, when they were repeated in the other dialect.
+TEST_CASE("Seeds 745, 7861 and 15443: a repetition in the other dialect starts no search") {
+  for (const std::uint64_t seed : {745U, 7861U, 15443U}) check_seed(seed);
+}
+
+// The check expected a second request at the only node that was left, whose lock the client had yet to read.
+TEST_CASE("Seed 16266: a read waits for the lock of the new leader") { check_seed(16266); }
+
+// The new leader refused a read for good, and the check overlooked the read of the lock at the former one.
+TEST_CASE("Seed 18227: a refusal does not end an operation that has another request in flight") { check_seed(18227); }
+
+// After a backoff a snapshot had too little time left, and the check knew that end only with the code `overloaded`.
+TEST_CASE("Seed 5365: a write that is too late ends with the failure that has delayed it") { check_seed(5365); }
+
+// A request needed 65 s on a slow link, for which the timeout of an entry stops only for a minute.
+TEST_CASE("Seed 1841: an entry may time out after a minute on a slow link") { check_flow_seed(1841); }
+
+// The lock recorded 1,024 shards of 16 in one seed, and 512 of 1,024 in the other.
+TEST_CASE("Seeds 2431 and 15752: clients go by a wrong record until views disprove it") {
+  for (const std::uint64_t seed : {2431U, 15752U}) check_shared_seed(seed);
+}
+
+// A closing program kept the lock for 3 s, and the check expected the next one to succeed in time.
+TEST_CASE("Seeds 1519, 3071 and 17215: a lone writer may have to wait for the turn of the program before it") {
+  for (const std::uint64_t seed : {1519U, 3071U, 17215U}) check_shared_seed(seed);
+}
+
+// The check did not count the writer that is added for the readers.
+TEST_CASE("Seeds 2744 and 2776: three turns on a large server need not fit into a timeout") {
+  for (const std::uint64_t seed : {2744U, 2776U}) check_shared_seed(seed);
+}
+
+// All shards were open, but no program had proven their number.
+TEST_CASE("Seed 3862: a program records the number of an open server if no other has") { check_shared_seed(3862); }
+
+// The holder was frozen, so two clients opened one shard.
+TEST_CASE("Seed 26: a client cancels its opening of a shard that another one has opened") { check_shared_seed(26); }
 
 }  // namespace norikv::simulation_seeds_test

@@ -80,12 +80,21 @@ TEST_CASE("Programs that share a server open no shard twice, get their turns and
 TEST_CASE("Without their own keys such programs open shards twice and lose increments") {
   std::map<std::string, int> violations;
   for (std::uint64_t seed = 1; seed <= 140; ++seed) {
-    const Report report = run_shared_seed(seed, Tracing::off, core::OwnKeys::unused);
+    const Report report = run_shared_seed(seed, Tracing::off, SharedDefect::no_own_keys);
     if (report.violation) ++violations[report.violation->check];
   }
   // Of these seeds, 60 have a crowd and 20 a counter.
   CHECK(violations["opened-twice"] >= 20);
   CHECK(violations["lost-increment"] >= 5);
+}
+
+TEST_CASE("If such programs do not await their openings, the server sees them cancelled") {
+  int cancelled = 0;
+  for (std::uint64_t seed = 1; seed <= 140; ++seed) {
+    const Report report = run_shared_seed(seed, Tracing::off, SharedDefect::cancels_openings);
+    if (report.violation && report.violation->check == "opening-cancelled") ++cancelled;
+  }
+  CHECK(cancelled >= 5);
 }
 
 TEST_CASE("A seed replays exactly") {

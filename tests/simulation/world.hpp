@@ -5,7 +5,6 @@
 #include <optional>
 #include <string>
 
-#include "core/own_request.hpp"
 #include "simulation/violation.hpp"
 
 namespace norikv::simulation {
@@ -31,9 +30,15 @@ struct FlowMutation;
                                    const FlowMutation* mutation = nullptr);
 /// A longer run that checks bounded load, recovery and progress. [any thread]
 [[nodiscard]] Report run_service_seed(std::uint64_t seed, Tracing tracing = Tracing::off);
-/// Several programs on one server that opens its shards slowly. Without own keys they neither take the lock for
-/// openings nor measure offsets, which is a defect. [any thread]
+
+/// A deliberate defect of all programs of the shared scenario.
+enum class SharedDefect : std::uint8_t {
+  none,
+  no_own_keys,       ///< They neither take the lock for openings nor measure offsets.
+  cancels_openings,  ///< Their close does not wait for openings.
+};
+/// Several programs on one server that opens its shards slowly. [any thread]
 [[nodiscard]] Report run_shared_seed(std::uint64_t seed, Tracing tracing = Tracing::off,
-                                     core::OwnKeys own_keys = core::OwnKeys::used);
+                                     SharedDefect defect = SharedDefect::none);
 
 }  // namespace norikv::simulation

@@ -23,15 +23,14 @@ constexpr Duration harmless_freeze = std::chrono::seconds{1};
 // A client that may not write relies on a read of the lock for half a second. The rest is for two round trips.
 constexpr Duration time_to_notice_lock = std::chrono::milliseconds{750};
 
-/// The number of shards in a value of the lock, from the field that all releases read.
-std::optional<std::uint32_t> recorded_in(const std::string& lock) {
-  constexpr std::string_view field = ";max_shards=";
+}  // namespace
+
+std::optional<std::uint32_t> recorded_in(const std::string& lock, std::string_view name) {
+  const std::string field = fmt::format(";{}=", name);
   const std::size_t found = lock.find(field);
   if (found == std::string::npos) return std::nullopt;
   return static_cast<std::uint32_t>(std::stoul(lock.substr(found + field.size())));
 }
-
-}  // namespace
 
 void SharedGuarantees::fail(std::string check, std::string detail) {
   if (!violation_) violation_ = Violation{Violation::Kind::guarantee, std::move(check), std::move(detail)};
@@ -42,7 +41,7 @@ void SharedGuarantees::fail(std::string check, std::string detail) {
 std::uint64_t SharedGuarantees::OfClient::on_asked(OperationKind kind, std::string key,
                                                    std::optional<std::size_t> bulk) {
   const bool updates = kind == OperationKind::update;
-  if (updates) all_.updated_shards_.insert(shard_of(key, all_.scenario_.cluster.total_shards));
+  if (updates) all_.updated_keys_.insert(key);
   asked_.push_back({.kind = kind, .key = std::move(key), .repeatable = !updates, .bulk = bulk});
   return asked_.size() - 1;
 }
@@ -70,7 +69,7 @@ void SharedGuarantees::OfClient::on_warning(const WarningEvent& event) {
 
 void SharedGuarantees::check_own_write(const Request& write) {
   if (write.key == util::lock_key) {
-    const std::optional<std::uint32_t> recorded = recorded_in(write.value);
+    const std::optional<std::uint32_t> recorded = recorded_in(write.value, "max_shards");  // All releases read it.
     if (recorded && recorded != scenario_.cluster.total_shards && recorded != former_number_)
       fail("wrong-record", fmt::format("client {} writes {}", write.client, write.value));
     return;
@@ -78,11 +77,19 @@ void SharedGuarantees::check_own_write(const Request& write) {
   if (!write.key.starts_with(util::own_key_prefix))
     return fail("request", "no user has asked for this write of " + write.key);
   const std::uint32_t shard = shard_of(write.key, scenario_.cluster.total_shards);
-  if (!updated_shards_.contains(shard))
+  if (!is_beside_updated_key(write.key))
     fail("own-keys", fmt::format("client {} measures shard {}, which has no conditional write", write.client, shard));
   std::set<std::string>& keys = measuring_keys_[shard];
   keys.insert(write.key);
   if (keys.size() > measuring_keys_per_shard) fail("own-keys", fmt::format("shard {} has too many own keys", shard));
+}
+
+/// A client goes by a wrong record until a view disproves it.
+bool SharedGuarantees::is_beside_updated_key(const std::string& key) const {
+  return std::ranges::any_of(updated_keys_, [&](const std::string& updated) {
+    const auto share_shard = [&](std::uint32_t total) { return shard_of(key, total) == shard_of(updated, total); };
+    return share_shard(scenario_.cluster.total_shards) || (former_number_ && share_shard(*former_number_));
+  });
 }
 
 std::set<std::string> SharedGuarantees::measuring_keys(std::size_t client) const {
@@ -120,7 +127,7 @@ void SharedGuarantees::check_openings() {
   std::vector<const Request*> openings;
   for (const Request& request : requests_) {
     if (request.record->opening_began) openings.push_back(&request);
-    if (request.record->is_opening_cancelled && !clients_[request.client].was_killed_)
+    if (request.record->is_opening_cancelled && !clients_[request.client].was_killed_ && !was_overtaken(request))
       return fail("opening-cancelled", fmt::format("client {} cancels the opening by {}", request.client, request.key));
   }
   std::ranges::stable_sort(openings, {}, [](const Request* each) { return *each->record->opening_began; });
@@ -136,6 +143,19 @@ void SharedGuarantees::check_openings() {
     }
     earlier[shard].push_back(second);
   }
+}
+
+/// Whether another request has opened the shard during this opening. The server would replace the open shard with the
+/// second one, so the client is right to cancel it.
+bool SharedGuarantees::was_overtaken(const Request& opening) const {
+  const std::uint32_t total = scenario_.cluster.total_shards;
+  const ServerRecord& own = *opening.record;
+  return std::ranges::any_of(requests_, [&](const Request& each) {
+    const ServerRecord& other = *each.record;
+    const bool has_finished = other.opening_ended && !other.is_opening;
+    return has_finished && other.opening_ended >= own.opening_began && other.opening_ended <= own.opening_ended &&
+           shard_of(each.key, total) == shard_of(opening.key, total);
+  });
 }
 
 /// Without a record, a client takes no lock if exactly as many shards are open as its hint says.

@@ -8,6 +8,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "simulation/agenda.hpp"
@@ -16,6 +17,9 @@
 #include "simulation/violation.hpp"
 
 namespace norikv::simulation {
+
+/// The number of shards that this field of a value of the lock has, if any.
+[[nodiscard]] std::optional<std::uint32_t> recorded_in(const std::string& lock, std::string_view name);
 
 /// The guarantees of the shared scenario that hold in each of its situations, from what users and the server saw.
 /// Checks run inside the clients' callbacks, which must not throw. So the first violation is stored.
@@ -74,7 +78,7 @@ class SharedGuarantees {
   /// The keys that the client has written to measure offsets.
   [[nodiscard]] std::set<std::string> measuring_keys(std::size_t client) const;
   void check_is_removed(std::size_t client, const std::string& key, const std::optional<std::string>& value);
-  /// No shard is opened twice at once, and only a client that is killed cancels an opening.
+  /// No shard is opened twice at once, and only a killed client cancels the opening of a closed shard.
   void check_openings();
   void fail(std::string check, std::string detail);
 
@@ -83,6 +87,8 @@ class SharedGuarantees {
 
  private:
   void check_own_write(const Request& write);
+  [[nodiscard]] bool is_beside_updated_key(const std::string& key) const;
+  [[nodiscard]] bool was_overtaken(const Request& opening) const;
   [[nodiscard]] bool may_overlap(const Request& first, const Request& second) const;
   [[nodiscard]] bool may_trust_wrong_hint(const Request& request) const;
 
@@ -91,7 +97,7 @@ class SharedGuarantees {
   std::deque<OfClient> clients_;
   std::deque<Request> requests_;
   std::map<std::uint32_t, std::set<std::string>> measuring_keys_;  // by shard
-  std::set<std::uint32_t> updated_shards_;
+  std::set<std::string> updated_keys_;
   std::optional<std::uint32_t> former_number_;
   std::size_t restarts_ = 0;
   std::optional<Violation> violation_;

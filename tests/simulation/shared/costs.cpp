@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "simulation/shared/situations.hpp"
+#include "util/own_keys.hpp"
 #include "util/text.hpp"
 
 namespace norikv::simulation {
@@ -75,12 +76,15 @@ void run_open_server(Deployment& deployment, Dice& dice) {
   deployment.finish();
   deployment.pass(1s);
 
+  // At a distance the first turn can end before views have proven the number. The next program without one records it.
+  bool lacks_record = !recorded_in(deployment.stored(util::lock_key).value_or(""), "shards");
   for (int left = 4; left > 0; --left) {
     const std::deque<SharedGuarantees::Request>& requests = deployment.guarantees().requests();
     const auto before = std::ssize(requests);
     Deployment::Program& program = deployment.start(some_right_number(dice));
     deployment.expect_success(program, OperationKind::get, fmt::format("key{}", dice.below(1000)), "fails");
     deployment.finish();
+    if (!program.scenario.options.total_shards && std::exchange(lacks_record, false)) continue;
     // These are the reads of the lock and of the key.
     if (const auto made = std::ssize(requests) - before; made > 2) {
       throw Violation{Violation::Kind::guarantee, "needless",

@@ -51,16 +51,26 @@ class Counter {
     deployment_.submit(program, OperationKind::update, key_, [this, &program](const Deployment::Outcome& outcome) {
       --pending_;
       if (outcome.error)
-        on_error(program, *outcome.error);
+        on_error(program, outcome);
       else
         on_success(program, outcome);
     });
   }
 
-  void on_error(const Deployment::Program& program, const Error& error) {
+  void on_error(const Deployment::Program& program, const Deployment::Outcome& outcome) {
+    const Error& error = *outcome.error;
     if (error.maybe_applied) ++unknown_;
     if (writers_.size() > 1) return;
+    // The program before it can keep the lock for a turn of 3 s while it closes. The rest may be too short for a turn
+    // and a measurement.
+    if (error.code == ErrorCode::deadline_exceeded && has_other_held_lock(program, outcome.began + 2s)) return;
     deployment_.guarantees().fail("lone-writer", fmt::format("client {} fails: {}", program.index, error.describe()));
+  }
+
+  [[nodiscard]] bool has_other_held_lock(const Deployment::Program& program, TimePoint since) const {
+    return std::ranges::any_of(deployment_.guarantees().requests(), [&](const SharedGuarantees::Request& each) {
+      return each.client != program.index && each.value.contains("state=held;") && each.record->served >= since;
+    });
   }
 
   void on_success(const Deployment::Program& program, const Deployment::Outcome& outcome) {

@@ -15,8 +15,11 @@ using namespace std::chrono_literals;
 struct Plan {
   std::vector<std::uint32_t> shards;  ///< Each program has a key in each.
   std::size_t programs = 0;
-  TimePoint until{};       ///< No round begins later.
-  bool turns_fit = false;  ///< The turns of all programs fit into the default timeout, so no operation may fail.
+  TimePoint until{};         ///< No round begins later.
+  std::size_t fitting = 0;   ///< The turns of so many programs fit into the default timeout, so no operation may fail.
+  bool has_readers = false;  ///< Some programs may not write, and one further program does.
+
+  [[nodiscard]] bool turns_fit() const { return programs + (has_readers ? 1 : 0) <= fitting; }
 };
 
 /// The user of one program. In each round it uses each of its keys, and repeats what fails.
@@ -57,8 +60,8 @@ class Worker {
 
   void on_outcome(std::size_t key, const Deployment::Outcome& outcome) {
     // A reader may have to wait for a writer to open its shard.
-    const bool may_fail = !plan_.turns_fit || !program_.scenario.may_write;
-    if (outcome.error && !may_fail && outcome.began >= deployment_.calm_since()) {
+    const bool may_fail = !plan_.turns_fit() || !program_.scenario.may_write;
+    if (outcome.error && !may_fail && !may_time_out(*outcome.error) && outcome.began >= deployment_.calm_since()) {
       deployment_.guarantees().fail("fails", fmt::format("operation {} of client {} fails: {}", outcome.operation,
                                                          program_.index, outcome.error->describe()));
     }
@@ -66,6 +69,11 @@ class Worker {
     if (outcome.error) return deployment_.agenda().after(dice_.up_to(100ms), [this, key] { use(key); });
     if (--left_ == 0) return end_round();
     if (style_ == Style::in_sequence) use(key + 1);
+  }
+
+  /// With a record, young programs open only their own shards, so each of them may need a turn.
+  [[nodiscard]] bool may_time_out(const Error& error) const {
+    return !program_.scenario.stays && deployment_.record_at_start() && error.cause == ErrorCause::shard_opening;
   }
 
   void end_round() {
@@ -102,7 +110,8 @@ void cause_trouble(Deployment& deployment, Trouble trouble, Dice& dice) {
   deployment.freeze(some_victim(deployment, dice), dice.up_to(dice.chance(0.5) ? 1s : 6s));
 }
 
-Plan draw_plan(const Scenario& scenario, TimePoint until, Dice& dice) {
+Plan draw_plan(const Deployment& deployment, TimePoint until, Dice& dice) {
+  const Scenario& scenario = deployment.scenario();
   const testing::ClusterConfig& cluster = scenario.cluster;
   Plan plan{.shards = {}, .programs = dice.between(2, dice.chance(0.6) ? 4 : 16), .until = until};
   if (cluster.total_shards <= 16 && dice.chance(0.3)) {
@@ -112,11 +121,12 @@ Plan draw_plan(const Scenario& scenario, TimePoint until, Dice& dice) {
       plan.shards.push_back(some_closed_shard(cluster, dice));
     if (dice.chance(0.3)) plan.shards.push_back(0);
   }
-  // One turn opens all shards of a small server. On a larger one each program may need a turn of 3 s.
+  // One turn opens all shards of a small server. On a larger one each program may need a turn of 3 s. A wrong record
+  // makes a server look large until views have disproved it.
   const bool is_near = scenario.latency < 1ms;
   std::size_t fitting = is_near ? 2 : 1;
-  if (cluster.total_shards <= 32) fitting = is_near ? 16 : 2;
-  plan.turns_fit = cluster.opening <= quick_opening && plan.programs <= fitting;
+  if (std::max(cluster.total_shards, deployment.record_at_start().value_or(0)) <= 32) fitting = is_near ? 16 : 2;
+  if (cluster.opening <= quick_opening) plan.fitting = fitting;
   return plan;
 }
 
@@ -136,10 +146,10 @@ void expect_second_probe_to_work(Deployment& deployment, const std::string& key,
 void run_crowd(Deployment& deployment, Trouble trouble, Dice& dice) {
   const testing::ClusterConfig& cluster = deployment.scenario().cluster;
   const Duration troubled = trouble == Trouble::none ? 0s : dice.up_to(dice.chance(0.5) ? 2s : 8s);
-  const Plan plan =
-      draw_plan(deployment.scenario(), deployment.now() + (trouble == Trouble::restarts ? troubled + 2s : 0s), dice);
+  Plan plan = draw_plan(deployment, deployment.now() + (trouble == Trouble::restarts ? troubled + 2s : 0s), dice);
   const Duration spread = dice.chance(0.4) ? dice.up_to(5ms) : dice.up_to(troubled + 2s);
-  const double readers = dice.chance(0.2) ? 0.3 : 0;
+  plan.has_readers = dice.chance(0.2);
+  const double readers = plan.has_readers ? 0.3 : 0;
   std::deque<Worker> workers;
   for (std::size_t each = 0; each < plan.programs; ++each) {
     const auto access = dice.chance(readers) ? Deployment::Access::reads : Deployment::Access::writes;
@@ -151,7 +161,8 @@ void run_crowd(Deployment& deployment, Trouble trouble, Dice& dice) {
   deployment.pass(std::max(spread, troubled));
 
   // Readers depend on a writer, and all others may have ended or been killed.
-  if (readers > 0) workers.emplace_back(deployment, plan, Deployment::Access::writes, dice, Worker::Style::at_once);
+  if (plan.has_readers)
+    workers.emplace_back(deployment, plan, Deployment::Access::writes, dice, Worker::Style::at_once);
 
   // The search for the number of shards opens some too.
   constexpr int most_openings_in_a_row = 20;
@@ -195,6 +206,26 @@ void run_short_timeouts(Deployment& deployment, Dice& dice) {
     deployment.pass(1s);
   }
   deployment.expect_success(service, OperationKind::get, key, "short-timeout");
+  deployment.finish();
+}
+
+void run_denied_reader(Deployment& deployment, Dice& dice) {
+  constexpr Duration old_age = 10s;  // as the manual says
+  const std::uint32_t total = deployment.scenario().cluster.total_shards;
+  const std::uint32_t of_service = some_closed_shard(deployment.scenario().cluster, dice);
+  const std::string key = deployment.key_in(1 + (of_service % (total - 1)), "reader");
+  deployment.add_record(total);
+
+  const TimePoint is_old_at = deployment.now() + old_age;
+  Deployment::Program& service = deployment.start(some_right_number(dice));
+  deployment.expect_success(service, OperationKind::put, deployment.key_in(of_service, "service"), "fails");
+  Deployment::Program& reader = deployment.start(some_right_number(dice), Deployment::Access::reads);
+  const std::optional<Error> error = deployment.run(reader, OperationKind::get, key).error;
+  if (!error || error->cause != ErrorCause::shard_opening)
+    deployment.guarantees().fail("denied-reader", "the reader does not wait for its shard beside a young service");
+
+  deployment.pass(is_old_at - deployment.now());
+  deployment.expect_success(reader, OperationKind::get, key, "denied-reader");
   deployment.finish();
 }
 

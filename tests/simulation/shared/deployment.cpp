@@ -38,13 +38,27 @@ void Deployment::add_history(Dice& dice) {
   if (dice.chance(0.3)) return;
   // Release 0.10.0 leaves guesses behind. A proven number is wrong if the data is from a server with another one.
   const std::uint32_t former = std::max(some_wrong_number(), 2U);
-  const std::array<std::string, 4> fields{"max_shards=1;", "likely_max_shards=1;likely_in=0;",
-                                          fmt::format("shards={0};max_shards={0};", scenario_.cluster.total_shards),
-                                          fmt::format("shards={0};max_shards={0};", former)};
-  const std::size_t chosen = dice.below(fields.size());
-  if (chosen == 3) guarantees_.set_former_number(former);
-  trace_("the lock has the fields {}", fields.at(chosen));
-  servers_.seed(util::lock_key, "version=1;state=free;owner=4f2a;write=3;" + fields.at(chosen));
+  switch (dice.below(4)) {
+    case 0:
+      return seed_lock("max_shards=1;");
+    case 1:
+      return seed_lock("likely_max_shards=1;likely_in=0;");
+    case 2:
+      return add_record(scenario_.cluster.total_shards);
+    default:
+      guarantees_.set_former_number(former);
+      return add_record(former);
+  }
+}
+
+void Deployment::add_record(std::uint32_t shards) {
+  record_at_start_ = shards;
+  seed_lock(fmt::format("shards={0};max_shards={0};", shards));
+}
+
+void Deployment::seed_lock(const std::string& fields) {
+  trace_("the lock has the fields {}", fields);
+  servers_.seed(util::lock_key, "version=1;state=free;owner=4f2a;write=3;" + fields);
 }
 
 std::uint32_t Deployment::some_wrong_number() {
@@ -131,6 +145,7 @@ void Deployment::close(Program& program) {
     if (program.state != Program::State::running) return;
     program.state = Program::State::closing;
     program.closed_at = now();
+    if (!scenario_.awaits_openings) return program.host.close(0s, core::LateOpenings::cancel);
     program.host.close(scenario_.options.timeout, core::LateOpenings::await);
   });
 }
@@ -174,6 +189,7 @@ void Deployment::restart_server(Duration down) {
   }
   agenda_.after(down, [this] {
     servers_.restart(0);
+    record_at_start_ = recorded_in(stored(util::lock_key).value_or(""), "shards");
     guarantees_.on_restart();
   });
 }

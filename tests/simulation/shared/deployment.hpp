@@ -48,6 +48,10 @@ class Deployment {
 
   /// Gives the server a past: another offset in each shard, and perhaps a lock. Call it before any program starts.
   void add_history(Dice& dice);
+  /// Gives the server only a lock that records this number of shards. Call it before any program starts.
+  void add_record(std::uint32_t shards);
+  /// What the lock recorded when the server was last started.
+  [[nodiscard]] std::optional<std::uint32_t> record_at_start() const { return record_at_start_; }
 
   /// `timeout` replaces the default one.
   Program& start(Number number, Access access = Access::writes, std::optional<Duration> timeout = {});
@@ -85,6 +89,7 @@ class Deployment {
 
  private:
   [[nodiscard]] std::uint32_t some_wrong_number();
+  void seed_lock(const std::string& fields);
   bool advance(TimePoint end);
   void tell(const Program& program, const Outcome& outcome, const Then& then);
   void end(Program& program);
@@ -99,6 +104,7 @@ class Deployment {
   SharedGuarantees guarantees_{scenario_, agenda_};
   std::deque<Program> programs_;
   TimePoint calm_since_{};
+  std::optional<std::uint32_t> record_at_start_;
 };
 
 }  // namespace norikv::simulation

@@ -33,6 +33,8 @@ void run_crowd(Deployment& deployment, Trouble trouble, Dice& dice);
 void run_dead_holder(Deployment& deployment, Dice& dice);
 /// A service whose timeout is too short for an opening reads one key each second.
 void run_short_timeouts(Deployment& deployment, Dice& dice);
+/// A program that may not write needs a closed shard, beside a service that uses another one.
+void run_denied_reader(Deployment& deployment, Dice& dice);
 
 // costs.cpp
 /// One program, compared with the same one in `reference`, where it has no lock.

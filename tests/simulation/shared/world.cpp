@@ -1,6 +1,7 @@
 #include "simulation/world.hpp"
 
 #include <array>
+#include <utility>
 
 #include "simulation/shared/situations.hpp"
 #include "util/text.hpp"
@@ -20,9 +21,18 @@ enum class Situation : std::uint8_t {
   lone,
   open_server,
   counter,
+  denied_reader,
 };
-constexpr std::array situation_names{"a first start",  "restarts",       "failing clients", "a dead holder",
-                                     "short timeouts", "a lone program", "an open server",  "a counter"};
+constexpr std::array situation_names{"a first start",  "restarts",       "failing clients",
+                                     "a dead holder",  "short timeouts", "a lone program",
+                                     "an open server", "a counter",      "a denied reader"};
+
+Situation situation_of(std::uint64_t seed) {
+  constexpr std::uint64_t parts = 8;
+  const auto situation = static_cast<Situation>(seed % parts);
+  // These two have few variations, so they share their part of the seeds.
+  return situation == Situation::short_timeouts && seed / parts % 2 == 1 ? Situation::denied_reader : situation;
+}
 
 Duration draw_opening(Situation situation, Dice& dice) {
   constexpr Duration shortest = 50ms;
@@ -40,7 +50,8 @@ Scenario draw_shared(std::uint64_t seed, Situation situation, Dice& dice) {
   scenario.seed = seed;
   scenario.options.nodes = {address_of_node(0)};
   testing::ClusterConfig& cluster = scenario.cluster;
-  cluster.total_shards = numbers.at(dice.below(situation == Situation::open_server ? 4 : 5));
+  const bool is_small = situation == Situation::open_server || situation == Situation::denied_reader;
+  cluster.total_shards = numbers.at(dice.below(is_small ? 4 : 5));
   cluster.commit_delay = true;
   cluster.election = 150ms + dice.up_to(250ms);
   cluster.opening = draw_opening(situation, dice);
@@ -50,21 +61,24 @@ Scenario draw_shared(std::uint64_t seed, Situation situation, Dice& dice) {
   const bool is_near = situation == Situation::lone || dice.chance(0.5);
   scenario.latency = is_near ? dice.up_to(500us) : dice.chance(0.5) ? Duration{48ms} : dice.up_to(48ms);
   scenario.jitter = dice.up_to(2ms);
+  scenario.stays = situation != Situation::denied_reader && Dice{seed, 3002}.chance(0.5);
   return scenario;
 }
 
-void run_shared(std::uint64_t seed, Tracing tracing, core::OwnKeys own_keys, Report& report) {
+void run_shared(std::uint64_t seed, Tracing tracing, SharedDefect defect, Report& report) {
   Dice dice{seed, 3000};
-  const std::size_t index = seed % situation_names.size();
-  const auto situation = static_cast<Situation>(index);
+  const Situation situation = situation_of(seed);
   Scenario scenario = draw_shared(seed, situation, dice);
-  scenario.own_keys = own_keys;
-  report.scenario = fmt::format("shared: {}, {} shards that open in {}, latency {} + {}", situation_names[index],
-                                scenario.cluster.total_shards, util::to_text(scenario.cluster.opening),
-                                util::to_text(scenario.latency), util::to_text(scenario.jitter));
+  if (defect == SharedDefect::no_own_keys) scenario.own_keys = core::OwnKeys::unused;
+  scenario.awaits_openings = defect != SharedDefect::cancels_openings;
+  report.scenario = fmt::format("shared: {}, {} shards that open in {}, latency {} + {}{}",
+                                situation_names.at(std::to_underlying(situation)), scenario.cluster.total_shards,
+                                util::to_text(scenario.cluster.opening), util::to_text(scenario.latency),
+                                util::to_text(scenario.jitter), scenario.stays ? ", programs that stay" : "");
   Deployment deployment{scenario, tracing, report};
-  if (situation != Situation::lone && situation != Situation::open_server && dice.chance(0.5))
-    deployment.add_history(dice);
+  const bool may_have_history =
+      situation != Situation::lone && situation != Situation::open_server && situation != Situation::denied_reader;
+  if (may_have_history && dice.chance(0.5)) deployment.add_history(dice);
   switch (situation) {
     case Situation::first_start:
       return run_crowd(deployment, Trouble::none, dice);
@@ -80,6 +94,8 @@ void run_shared(std::uint64_t seed, Tracing tracing, core::OwnKeys own_keys, Rep
       return run_open_server(deployment, dice);
     case Situation::counter:
       return run_counter(deployment, dice);
+    case Situation::denied_reader:
+      return run_denied_reader(deployment, dice);
     case Situation::lone:
       scenario.own_keys = core::OwnKeys::unused;
       Deployment reference{scenario, Tracing::off, report};
@@ -89,9 +105,9 @@ void run_shared(std::uint64_t seed, Tracing tracing, core::OwnKeys own_keys, Rep
 
 }  // namespace
 
-Report run_shared_seed(std::uint64_t seed, Tracing tracing, core::OwnKeys own_keys) {
+Report run_shared_seed(std::uint64_t seed, Tracing tracing, SharedDefect defect) {
   Report report;
-  report.violation = violation_of([&] { run_shared(seed, tracing, own_keys, report); });
+  report.violation = violation_of([&] { run_shared(seed, tracing, defect, report); });
   if (report.violation && tracing == Tracing::on) report.trace += "VIOLATION of " + report.violation->describe() + '\n';
   return report;
 }
