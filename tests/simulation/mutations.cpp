@@ -265,7 +265,7 @@ constexpr Mutation all[] = {
      }},
     {"a conditional write succeeds whatever its rechecks have found", "conditions",
      [](core::Completion& end) {
-       if (has_failed(end, ErrorCode::precondition_failed) && end.outcome.error().cause == ErrorCause::concurrent_write)
+       if (has_failed(end, ErrorCode::precondition_failed) && end.outcome.error().message.contains("was stored over"))
          succeed(end);
      }},
     {"a conditional write does not repair what it has overwritten", "conditions",
