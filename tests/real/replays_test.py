@@ -94,20 +94,22 @@ class Replays(Case):
 
     def test_signals(self):
         """at a signal the command says what it waits for, and only a second one ends it before the replay"""
-        for arguments, status in (["get", SLOW_KEY], -signal.SIGTERM), (["warm"], 4), (["watch", SLOW_KEY], 0):
+        watch = ["get", SLOW_KEY, "--watch"]
+        for arguments, first, status in ((["get", SLOW_KEY], signal.SIGTERM, -signal.SIGTERM), (["warm"], signal.SIGTERM, 4),
+                                         (watch, signal.SIGHUP, 0)):
             for signals in 1, 2:
                 with self.subTest(arguments=arguments, signals=signals):
                     self.server.do("restart")
                     with self.server.slow_opening(1):
                         command = self.start(NORIKV, *arguments, "--url", self.url)
                         self.await_replay()
-                        command.terminate()
+                        command.send_signal(first)
                         self.assertTrue(any("waiting for the server to open a shard" in line for line in command.stdout))
                         time.sleep(1)  # Signals within half a second count as one.
                         self.assertIsNone(command.poll())
                         if signals == 2:
-                            command.terminate()
-                            self.assertEqual(command.wait(PATIENCE), -signal.SIGTERM)
+                            command.send_signal(first)
+                            self.assertEqual(command.wait(PATIENCE), -first)
                     if signals == 1:
                         self.assertEqual(command.wait(PATIENCE), status)
                         self.check_no_replay_was_cancelled()

@@ -135,7 +135,7 @@ Outcome<void> run(const Bench& bench, Format format) {
         options_of(bench).limits.entry_bytes - bench.target.base.key_prefix.size() - chosen.keys.back().size();
     adjusted.value_bytes = std::min(bench.value_bytes, static_cast<std::uint32_t>(room));
   }
-  Stop stop;
+  Stop stop{Stop::Hangup::stops};
   Outcome<Client> client = connect(adjusted.target, options_of(adjusted));
   if (!client) return tl::unexpected(std::move(client.error()));
   return close_client(*client, stop, measure(adjusted, std::move(chosen), *client, stop, format), format);

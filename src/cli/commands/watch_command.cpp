@@ -70,7 +70,7 @@ Outcome<void> print_until_stopped(Stop& stop, Lines& lines) {
 Outcome<void> run(const WatchKey& watch, Format format) {
   if (const std::size_t size = watch.target.base.key_prefix.size() + watch.key.size(); size > max_key_size)
     return tl::unexpected(usage_failure(fmt::format("the key has {} bytes, and the limit is {}", size, max_key_size)));
-  Stop stop;
+  Stop stop{Stop::Hangup::stops};
   Lines lines{stop};
   Outcome<Client> client = connect(watch.target);
   if (!client) return tl::unexpected(std::move(client.error()));
