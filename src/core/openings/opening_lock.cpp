@@ -17,6 +17,8 @@ constexpr Duration longest_counted_gap = std::chrono::milliseconds{400};
 // A proxy that leaves requests unanswered must cost little time. A write that is only slow is found by its read-back.
 constexpr Duration short_timeout = std::chrono::milliseconds{600};
 constexpr Duration pause_after_denial = std::chrono::seconds{1};
+// A write that is bound to fail delays an opening, so a client that does not depend on it tries only rarely.
+constexpr Duration pause_of_failing_writes = std::chrono::seconds{10};
 
 }  // namespace
 
@@ -64,7 +66,8 @@ std::optional<OwnRequest> OpeningLock::as_contender(const Situation& situation, 
     if (now >= *viewless_since_ + longest_time_without_view && access_ == Access::takes) access_ = Access::no_views;
   }
   // A denial can be a proxy's passing error page, and the user can permit the writes later.
-  const bool tries_again = situation.is_left_to_others && now >= next_write_;
+  const bool tries_again = (access_ == Access::denied || access_ == Access::failing) &&
+                           now >= next_write_ + (situation.is_left_to_others ? Duration{0} : pause_of_failing_writes);
   if (access_ != Access::takes && !tries_again) {
     permit_ends_ = now + unlocked_time;
     return situation.is_left_to_others ? wait_until(next_write_) : std::nullopt;
@@ -219,6 +222,7 @@ void OpeningLock::bypass(TimePoint now) {
 
 void OpeningLock::forget_failed_reads() {
   failing_reads_.reset();
+  rejected_reads_ = 0;
   if (access_ != Access::bypasses) return;
   access_ = first_access_;
   next_read_ = permit_ends_ = {};
@@ -250,7 +254,6 @@ void OpeningLock::on_possible_restart() {
   permit_ends_ = {};
   used_creations_ = 0;
   failed_writes_ = 0;
-  rejected_reads_ = 0;
 }
 
 }  // namespace norikv::core

@@ -152,7 +152,7 @@ class OpeningLock {
   std::uint64_t writes_ = 0;
   std::uint32_t used_creations_ = 0;  // each has used up an idempotency key
   std::uint32_t failed_writes_ = 0;
-  std::uint32_t rejected_reads_ = 0;  // of the server's present process
+  std::uint32_t rejected_reads_ = 0;  // in a row
   bool is_takeover_ = false;          // the latest claim, until it is read back
 
   TimePoint last_read_{};   // that has succeeded

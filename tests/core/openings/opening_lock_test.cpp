@@ -403,6 +403,20 @@ TEST_CASE("A read that was denied before the first view is tried again") {
   CHECK_FALSE(world.lock.permits(world.now));
 }
 
+TEST_CASE("A short fault of its writes turns the lock off for no more than about 10 s") {
+  World world;
+  world.write_status = GENERATE(Status::denied, Status::rejected, Status::refused);
+  world.run_with_views(2s);
+  REQUIRE(world.lock.access() != Access::takes);
+  const std::size_t writes = world.writes.size();
+  world.run_with_views(30s);
+  CHECK(world.writes.size() <= writes + 3);
+
+  world.write_status = Status::ok;
+  world.run_with_views(12s);
+  CHECK(world.is_held());
+}
+
 TEST_CASE("A denied client tries the lock again each second, but only while an operation is left to others") {
   World world;
   world.write_status = Status::denied;
