@@ -30,12 +30,24 @@ bool ended_by_read(const OperationRecord& operation) {
          (code == ErrorCode::precondition_failed && operation.has_just_read());
 }
 
+// The longest time from the first request of any write to the answer to its last one.
+Duration slowest_write(const std::deque<OperationRecord>& operations) {
+  Duration slowest{0};
+  for (const OperationRecord& each : operations) {
+    if (!each.is_write() || each.attempts.empty() || !each.last_answered().ended) continue;
+    slowest = std::max(slowest, *each.last_answered().ended - each.attempts.front().started);
+  }
+  return slowest;
+}
+
 // A write that has waited for most of its time is not sent if the rest is too short for an answer. After a backoff it
 // then ends with the failure that has made it wait, instead of `overloaded`.
-bool was_too_late(const OperationRecord& operation, TimePoint now) {
+bool was_too_late(const OperationRecord& operation, Duration slowest_write, TimePoint now) {
+  constexpr Duration time_for_a_write = std::chrono::milliseconds{400};
   const bool has_paused = operation.last_answered().ended < now;
+  const Duration left = operation.deadline - now;
   return operation.is_write() && operation.error->code == ErrorCode::unavailable && !operation.error->maybe_applied &&
-         has_paused && operation.deadline - now < now - operation.submitted;
+         has_paused && left < now - operation.submitted && left < std::max(time_for_a_write, slowest_write * 3 / 2);
 }
 
 // Whether a vector write has failed because the node has acknowledged it without saying that it keeps it.
@@ -169,7 +181,7 @@ void Policy::check_retried(const OperationRecord& operation) const {
   if (operation.error->code == ErrorCode::unauthenticated && source_failed(operation)) return;
   const AttemptRecord& last_attempt = operation.last_answered();
   const Meaning& last = last_attempt.meaning;
-  if (was_too_late(operation, agenda_.now())) return;
+  if (was_too_late(operation, slowest_write(operations_), agenda_.now())) return;
   const RetryOptions& retry = scenario_.options.retry;
   const bool repeatable = !last_attempt.is_write() || operation.may_repeat() || last.definite;
   if (operation.looks == Looks::update && last_attempt.is_write() &&

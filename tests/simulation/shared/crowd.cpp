@@ -15,11 +15,13 @@ using namespace std::chrono_literals;
 struct Plan {
   std::vector<std::uint32_t> shards;  ///< Each program has a key in each.
   std::size_t programs = 0;
-  TimePoint until{};         ///< No round begins later.
-  std::size_t fitting = 0;   ///< The turns of so many programs fit into the default timeout, so no operation may fail.
-  bool has_readers = false;  ///< Some programs may not write, and one further program does.
+  TimePoint until{};        ///< No round begins later.
+  std::size_t fitting = 0;  ///< The turns of so many programs fit into the default timeout, so no operation may fail.
+  std::size_t fitting_apart = 0;  ///< The same if each of them needs a turn of its own.
+  bool has_readers = false;       ///< Some programs may not write, and one further program does.
 
-  [[nodiscard]] bool turns_fit() const { return programs + (has_readers ? 1 : 0) <= fitting; }
+  [[nodiscard]] std::size_t all_programs() const { return programs + (has_readers ? 1 : 0); }
+  [[nodiscard]] bool turns_fit() const { return all_programs() <= fitting; }
 };
 
 /// The user of one program. In each round it uses each of its keys, and repeats what fails.
@@ -73,6 +75,7 @@ class Worker {
 
   /// With a record, young programs open only their own shards, so each of them may need a turn.
   [[nodiscard]] bool may_time_out(const Error& error) const {
+    if (plan_.all_programs() <= plan_.fitting_apart) return false;
     return !program_.scenario.stays && deployment_.record_at_start() && error.cause == ErrorCause::shard_opening;
   }
 
@@ -124,7 +127,8 @@ Plan draw_plan(const Deployment& deployment, TimePoint until, Dice& dice) {
   // One turn opens all shards of a small server. On a larger one each program may need a turn of 3 s. A wrong record
   // makes a server look large until views have disproved it.
   const bool is_near = scenario.latency < 1ms;
-  std::size_t fitting = is_near ? 2 : 1;
+  plan.fitting_apart = is_near ? 2 : 1;
+  std::size_t fitting = plan.fitting_apart;
   if (std::max(cluster.total_shards, deployment.record_at_start().value_or(0)) <= 32) fitting = is_near ? 16 : 2;
   if (cluster.opening <= quick_opening) plan.fitting = fitting;
   return plan;
