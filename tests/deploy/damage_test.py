@@ -236,10 +236,25 @@ class OutOfSight(WithData):
         self.restart_with_keys()
         self.stop()
         shutil.rmtree(self.script.data / "lsm" / "shard-2")
-        self.refused("delete .*/opened", status=REFUSED)
-        (self.script.data / "opened").unlink()
+        self.refused("make .*/opened an empty file", status=REFUSED)
+        (self.script.data / "opened").write_text("")
         self.start()
         self.assertRegex(self.script.log(), "WARNING: .* lacks 1 of its 4 shards")
+
+    def test_earlier_release(self) -> None:
+        """in a folder of 0.11.0, which has no list of shards, keys or the mark of a run prove that all were opened"""
+        self.restart_with_keys()
+        self.stop()
+        (self.script.data / "opened").unlink()
+        (self.script.data / "lsm" / "shard-2").rename(self.script.folder / "shard")
+        self.refused("shard 2 is missing", status=REFUSED)
+        (self.script.folder / "shard").rename(self.script.data / "lsm" / "shard-2")
+
+        (self.script.data / "running").touch()
+        (self.script.data / "lsm").rename(self.script.folder / "aside")
+        self.refused("shard 0 is missing", status=REFUSED)
+        (self.script.folder / "aside").rename(self.script.data / "lsm")
+        self.refused(CRASHED, status=REFUSED)
 
     def test_never_opened(self) -> None:
         """the shards that an interrupted first start has not opened are not missed"""
