@@ -8,9 +8,9 @@ import type { TracedCall } from './tracing';
 // and `InstanceType`, and `new Client<'json'>(url)` would compile without the option.
 
 /**
- * A client of one cluster. It connects automatically, and keeps the process alive only while calls are pending. A
- * limited number of calls are in flight. The rest are queued, up to `maxQueuedCalls` and `maxQueuedBytes`, whose
- * defaults fit the memory. `Default` is the client's option `encoding`.
+ * A client of one cluster. It connects automatically, and keeps the process alive only while calls are pending or the
+ * server opens a shard for it. A limited number of calls are in flight. The rest are queued, up to `maxQueuedCalls` and
+ * `maxQueuedBytes`, whose defaults fit the memory. `Default` is the client's option `encoding`.
  */
 export interface Client<in out Default extends DefaultEncoding = 'buffer'> extends Implementation<Default> {}
 
