@@ -136,6 +136,8 @@ class Privacy(WithStandIns):
 
 class Data(WithStandIns):
     def record(self, shards: int) -> None:
+        """Leaves the files of a start that has not opened all shards."""
+        (self.script.data / "opened").touch()
         (self.script.data / "server.yaml").write_text(f"cluster:\n  total_shards: {shards}\n")
 
     def test_number_in_lock(self) -> None:
@@ -199,6 +201,7 @@ class Data(WithStandIns):
         self.record(4)
         self.refused("needs 256 MiB")
         self.shard(3)
+        (self.script.data / "opened").unlink()
         self.start()
         self.assertNotIn("WARNING", self.script.log())
 
