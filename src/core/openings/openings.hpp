@@ -6,6 +6,7 @@
 #include <map>
 #include <memory_resource>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <unordered_map>
 #include <utility>
@@ -103,6 +104,7 @@ class Openings {
     return std::max(server::longest_opening, env_.options.retry.attempt_timeout);
   }
   [[nodiscard]] std::vector<CallId> calls() const { return util::sorted_keys(openings_); }
+  [[nodiscard]] auto view_of_calls() const { return std::views::keys(openings_); }
 
  private:
   struct Opening {
