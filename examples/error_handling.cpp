@@ -33,5 +33,7 @@ int main() {
     show("a write without an answer", client->put("key", "v", {.timeout = 300ms}).error());
   }
   cluster->stop(0);
-  show("a node that is gone", client->put("another key", "v", {.timeout = 300ms}).error());
+  auto late = norikv::blocking::Client::from_url(cluster->plain_url());
+  if (!late) return std::cerr << late.error().describe() << '\n', 1;
+  show("a node that is gone", late->put("another key", "v", {.timeout = 300ms}).error());
 }
