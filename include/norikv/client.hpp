@@ -86,7 +86,7 @@ class Client {
   /// Creates a client on the application's loop, which must not be running on another thread during this call. The
   /// thread that runs the first turn becomes the loop's thread. If the loop later moves to another thread, the old
   /// thread must not call the client until a task posted (`post`) by the new thread has run. The client keeps the loop
-  /// alive until the first turn, while operations are pending, and for most subscriptions: see `ref`.
+  /// alive until the first turn, while operations or openings are pending, and for most subscriptions: see `ref`.
   /// Errors: `invalid_argument`, naming the field and its value; `unavailable` if libuv can't create a handle, or gRPC
   /// lacks descriptors or threads.
   [[nodiscard]] static NORIKV_EXPORT Result<Client> create(uv_loop_s* loop, ClientOptions options);
@@ -276,7 +276,7 @@ class Client {
 
   /// By default the client keeps your loop alive while an operation is pending, and while `watch`, `members`,
   /// `topology` or `leadership` has a subscriber. After `ref` it always does. After `unref` only pending operations do,
-  /// also if you subscribe later. As in libuv, the last call applies, and calls are not counted.
+  /// also if you subscribe later. The opening of a shard counts as pending. As in libuv, only the last call applies.
   ///
   /// Unless something keeps a loop alive, libuv neither polls nor runs timers, even with `UV_RUN_NOWAIT`. So call `ref`
   /// if an otherwise idle loop must update `cluster()`, `connections`, `load` or `warnings`.
