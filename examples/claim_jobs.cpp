@@ -16,20 +16,20 @@ using namespace std::chrono_literals;
 
 constexpr int jobs = 30;
 
-/// Whether this worker owns the job. `worker` must be a name that no other running program has.
+/// Whether this worker owns the job. Call it again after an error, but never after a result. `worker` must be a name
+/// that no other program has, so a worker takes a new one when it restarts.
 norikv::Result<bool> claim(norikv::blocking::Client& client, const std::string& job, const std::string& worker) {
   const auto written = client.put(job, worker, {.precondition = norikv::absent});
   if (written) return true;
   const norikv::Error& error = written.error();
-  if (error.cause == norikv::ErrorCause::concurrent_write) return false;  // Another worker was first.
-  if (!error.maybe_applied && error.code == norikv::ErrorCode::precondition_failed) return false;
-  if (!error.maybe_applied) return tl::make_unexpected(error);
+  // Another worker was first, even if the job holds this worker's name now.
+  if (error.cause == norikv::ErrorCause::concurrent_write) return false;
+  if (error.code != norikv::ErrorCode::precondition_failed) return tl::make_unexpected(error);
 
-  // The outcome is unknown. The key shows the owner once this write, and any repair by another worker, has settled.
-  std::this_thread::sleep_for(1500ms);
+  // The job is taken, perhaps by an earlier try of this worker.
   const auto found = client.get(job);
   if (!found) return tl::make_unexpected(found.error());
-  if (!*found) return tl::make_unexpected(error);  // Nobody has the job, so the caller may try again.
+  if (!*found) return tl::make_unexpected(error);
   return (*found)->value == worker;
 }
 
@@ -38,7 +38,12 @@ int work(const std::string& url, const std::string& worker) {
   auto client = norikv::blocking::Client::from_url(url).value();
   int done = 0;
   for (int job = 0; job < jobs; ++job) {
-    const norikv::Result<bool> is_mine = claim(client, "job/" + std::to_string(job), worker);
+    const std::string key = "job/" + std::to_string(job);
+    norikv::Result<bool> is_mine = claim(client, key, worker);
+    for (int tries = 1; !is_mine && tries < 10; ++tries) {
+      std::this_thread::sleep_for(1s);
+      is_mine = claim(client, key, worker);
+    }
     if (!is_mine) std::cerr << is_mine.error().describe() << '\n';
     if (is_mine.value_or(false)) ++done;
   }

@@ -187,9 +187,10 @@ class Client {
   /// One timeout covers all rounds. This client's writes to one key are serialised. After an attempt with an unknown
   /// outcome the update fails with `maybe_applied`, to avoid applying `function` to its own result.
   /// Several clients may write one key, but NoriKV 0.1.0 does not compare and write atomically. What remains of that:
-  /// - If a commit falls between the comparison and the write, the update overwrites an entry that `function` has not
-  ///   seen. It then runs `function` on that entry, and writes once more. If that is impossible or fails, or `function`
-  ///   keeps the entry, the update fails with `precondition_failed`, `maybe_applied` and the cause `concurrent_write`.
+  /// - If a commit falls between the comparison and the write, the write would replace an entry that `function` has
+  ///   not seen. The update then runs `function` on that entry, and corrects its write within the same commit. If that
+  ///   is too late or fails, or `function` keeps the entry, the update fails with `precondition_failed`,
+  ///   `maybe_applied` and the cause `concurrent_write`.
   /// - Two updates that store identical bytes within about 5 ms, as plain counters can, both succeed, and one is lost.
   ///   Let each value name its writer.
   /// - After a pause of the server an update can be applied twice: the client takes a stored write for lost, and calls

@@ -91,7 +91,7 @@ enum class ErrorCause : std::uint8_t {
   loop_blocked,         ///< The application blocked the event loop beyond the deadline.
   shard_count_unknown,  ///< Requests for new keys wait while the client finds or checks the number of shards.
   slow_loop,            ///< Long iterations of the event loop limit the writes to the shard.
-  concurrent_write,     ///< Another client wrote the key at the same moment, and one write has replaced the other.
+  concurrent_write,     ///< Another client wrote the key at the same moment, and one write may replace the other.
   read_denied,    ///< The client may not read the key, so it can't confirm the write. See `WriteOptions::confirm`.
   rival_leaders,  ///< Two of the client's nodes are separate stores. It lasts until `Client::set_nodes` removes one.
 };

@@ -101,9 +101,9 @@ struct Stats {
   std::uint64_t replaced_writes_repeated = 0;
   /// Puts and removes that were found replaced, were not sent again, and have failed with `Error::maybe_applied`.
   std::uint64_t replaced_writes_given_up = 0;
-  /// Conditional writes that were found stored over another client's write.
+  /// Conditional writes that were found to overwrite another client's write.
   std::uint64_t overwrites_detected = 0;
-  /// Part of `overwrites_detected`: the client has restored the other value, or has applied the update to it.
+  /// Part of `overwrites_detected`: the client has corrected its write, so that the other one was not lost.
   std::uint64_t overwrites_repaired = 0;
 };
 

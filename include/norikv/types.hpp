@@ -88,7 +88,8 @@ struct Precondition {
 /// The write takes effect only if the key is missing. The server has no such condition: the client reads the key,
 /// writes, and reads it again to see whose value is stored. If another client creates the key in between, this write
 /// can overwrite that value, and then fails with `Error::maybe_applied`. If acknowledgements are trusted (see
-/// `Confirm`) it does not read again, and succeeds.
+/// `Confirm`) it does not read again, and succeeds. Otherwise it starts after a random delay of up to 60 ms, so that
+/// two such puts of the same value rarely both succeed.
 inline constexpr Precondition absent{std::nullopt, true};
 
 /// Whether writes are confirmed: the client reads the key before the write and again after the acknowledgement, to

@@ -43,7 +43,7 @@ struct Updated {
 
 /// Receives the current entry (`std::nullopt` if the key is missing) and returns the change to make. Called on the
 /// loop's thread once per round, so it should depend only on its argument. It may call the client. If the
-/// update has overwritten another client's entry, one more round receives that entry (docs/write-safety.md).
+/// update is about to overwrite another client's entry, one more round receives that entry (docs/write-safety.md).
 using UpdateFunction = UniqueFunction<Change(const std::optional<Entry>&)>;
 using UpdateCallback = UniqueFunction<void(Result<Updated>)>;
 

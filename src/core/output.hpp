@@ -71,8 +71,7 @@ struct Decide {
   bool wants_idempotency_key = false;  ///< The driver must generate a new one for this round's put.
   std::size_t key_size = 0;
   bool allows_ttl = false;
-  bool repairs = false;       ///< `found` is the entry that the previous round has overwritten.
-  bool allows_repair = true;  ///< The driver clears it if `Combiner::allows_repair` is false.
+  bool corrects = false;  ///< `found` is the entry that the previous round is about to overwrite.
 };
 /// An event for the observer. It precedes the callback of its operation.
 using Observation = std::variant<OperationStart, AttemptStart, AttemptEnd, RetryPlan, OperationEnd>;

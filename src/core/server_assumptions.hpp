@@ -54,12 +54,15 @@ inline constexpr Duration read_stays_fresh = std::chrono::milliseconds{10};
 
 /// How long after a conditional write its key is read once more. If a commit has come between the check of the
 /// condition and the write, the write's own commit is an interval later, and until then the key shows what the write
-/// will overwrite. Half of the interval allows for a slow server as much as for a late timer.
-inline constexpr Duration recheck_delay = commit_interval / 2;
+/// will overwrite. It is as late as it can be before the first poll, which allows for a slow server.
+inline constexpr Duration recheck_delay = std::chrono::milliseconds{45};
 
-/// The repair of an overwrite is sent within this time of the read-back, or never. So the key has settled when users
-/// read it after an unknown outcome (docs/write-safety.md).
-inline constexpr Duration repair_window = 2 * commit_interval;
+/// The entry that such a recheck finds may instead have replaced the write in its own commit. The first poll then
+/// answers the write within this time of the recheck. Measured: it comes 51 to 55 ms after the write.
+inline constexpr Duration wait_for_first_poll = std::chrono::milliseconds{17};
+
+/// A correction must arrive within this time of the check of the write's condition, to join the write's commit.
+inline constexpr Duration time_for_correction = commit_interval - std::chrono::milliseconds{25};
 
 // --- lost writes ---
 

@@ -280,7 +280,8 @@ void Session::finish(OpId id, Outcome&& outcome, TimePoint now) {
   else if (op.writes() && !op.has_place())
     writes_.abandon(op.request().place(), id, now);
   if (op.writes()) end_rechecks(op, now);
-  if (op.request().is_recheck()) on_recheck_end(op, outcome);
+  if (op.corrected != CallId{}) calls_.cancel(op.corrected);
+  if (op.request().is_recheck()) on_recheck_end(op, outcome, now);
   if (op.is_probe()) return;
 
   const Request& request = op.request();

@@ -333,10 +333,12 @@ class Session {
     return {env_, topology_.cluster(), writes_, confirmer_, now, closing_.grace_ends};
   }
 
-  // session_rechecks.cpp: the reads beside a conditional write
+  // session_rechecks.cpp: the reads beside a conditional write, and its correction
   void schedule_rechecks(Operation& write, TimePoint now);
   void start_recheck(Operation& write, TimePoint now);
-  void on_recheck_end(const Operation& read, const Outcome& outcome);
+  void on_recheck_end(const Operation& read, const Outcome& outcome, TimePoint now);
+  void start_correction(Operation& write, TimePoint now);
+  void on_corrected_reply(const CallRecord& call, const Reply& reply, bool is_unknown, TimePoint now);
   void end_rechecks(Operation& write, TimePoint now);
 
   // session_cluster.cpp: topology streams and changes of the cluster

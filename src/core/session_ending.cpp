@@ -93,7 +93,7 @@ ErrorFacts Session::facts_of(const Operation& op, Ending ending, const Verdict& 
     Verdict outage = outages_.verdict();
     facts.outage = Obstacle{outage.cause, std::move(outage.detail)};
   }
-  facts.has_several_nodes = cluster.node_count() > 1;
+  facts.may_be_cluster = cluster.may_be_cluster();
   facts.has_only_down_nodes = cluster.count_nodes(NodeHealth::down) == cluster.node_count();
   facts.noticed_late = noticed_late;
   facts.write.key_is_busy = op.writes() && is_of_key(op.request().method) && writes_.is_key_busy(op.request().place());

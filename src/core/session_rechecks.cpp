@@ -5,7 +5,7 @@
 
 // NoriKV 0.1.0 can commit another client's write between the check of a condition and the conditional write, which then
 // overwrites it. The read-back can't show that. So the key is read while the write waits for its own commit: these
-// reads are its rechecks. The write does not wait for them, so they can't make it fail unless they find another entry.
+// reads are its rechecks. The write does not wait for them, and if one finds another entry, it sends a `Correction`.
 namespace norikv::core {
 
 /// The write request has just been sent. A condition that the server does not check on arrival is rechecked at once,
@@ -35,9 +35,41 @@ void Session::start_recheck(Operation& write, TimePoint now) {
   operations_.resume(read);
 }
 
-void Session::on_recheck_end(const Operation& read, const Outcome& outcome) {
+void Session::on_recheck_end(const Operation& read, const Outcome& outcome, TimePoint now) {
   if (!outcome) return;
-  operations_.at(read.request().rechecks).write.on_recheck(confirmer_, std::get<std::optional<Entry>>(*outcome));
+  Operation& write = operations_.at(read.request().rechecks);
+  const auto& found = std::get<std::optional<Entry>>(*outcome);
+  const std::optional<TimePoint> at = write.write.on_recheck(write_context(now), found, read.request().submitted);
+  if (!at || !write.awaits_write()) return;
+  env_.timers.cancel(write.timers.recheck);
+  write.timers.recheck = env_.timers.schedule(*at, {TimerKind::correction, static_cast<std::uint64_t>(write.id())});
+}
+
+/// The operation leaves its write request running, and goes on as if that had been refused.
+void Session::start_correction(Operation& write, TimePoint now) {
+  if (!write.awaits_write() || calls_.at(write.in_flight.first()).cancelled) return;
+  std::optional<WriteStep> next = write.write.try_correct(write_context(now));
+  if (!next) return;
+  end_rechecks(write, now);
+  write.corrected = write.in_flight.first();
+  write.in_flight.clear();
+  CallRecord& first = calls_.at(write.corrected);
+  first.corrected_by = write.id();
+  report_failed_attempt(write, first, ErrorCode::precondition_failed, now);
+  calls_.abandon(write.corrected, std::nullopt, write.request().deadline);
+  write.set_reason(AttemptReason::retry);
+  execute(write, std::move(*next), now);
+}
+
+void Session::on_corrected_reply(const CallRecord& call, const Reply& reply, bool is_unknown, TimePoint now) {
+  using Answer = Correction::Answer;
+  Operation* const write = operations_.find(call.corrected_by);
+  if (write == nullptr || write->corrected != reply.id) return;
+  write->corrected = {};
+  const Answer answer = reply.status == 0 ? Answer::acknowledged : Answer::refused;
+  if (write->write.on_first_answer(write_context(now), call, is_unknown ? Answer::unknown : answer) &&
+      !write->in_flight.any())
+    operations_.resume(*write);
 }
 
 void Session::end_rechecks(Operation& write, TimePoint now) {

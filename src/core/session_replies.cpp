@@ -54,6 +54,7 @@ void Session::handle_abandoned_reply(const CallRecord& call, Reply& reply, TimeP
                            : !reply.body || !decode_success(call.method, call.shard, std::move(*reply.body));
   if (unknown && !writes_.unlimited()) calls_.settle(call.node, now + env_.options.writes.lane_settle);
   if (call.place) leave_place(*call.place, unknown, now);
+  if (call.corrected_by != OpId{}) on_corrected_reply(call, reply, unknown, now);
 }
 
 void Session::handle_reply(Operation& op, const CallRecord& call, Reply& reply, TimePoint now) {

@@ -148,8 +148,8 @@ bool Combiner::joins(const Member& member, const Key& key, TimePoint now) {
 std::optional<core::Decide> Combiner::next_update(const core::Decide& of_group, TimePoint now) {
   Key& key = *groups_.at(of_group.operation);
   if (!key.group.round || !key.group.round->running) start_round(key, of_group.found);
-  // No update joins a repair, whose failure would leave its outcome unknown too.
-  while (key.next != key.members.end() && (key.next->grouped || (!of_group.repairs && joins(*key.next, key, now)))) {
+  // No update joins a correction, whose failure would leave its outcome unknown too.
+  while (key.next != key.members.end() && (key.next->grouped || (!of_group.corrects && joins(*key.next, key, now)))) {
     const auto member = key.next++;
     member->grouped = true;
     if (rounds_left(member->request) == 0) {
@@ -158,7 +158,6 @@ std::optional<core::Decide> Combiner::next_update(const core::Decide& of_group, 
     }
     core::Conditional& conditional = *member->request.conditional;
     ++conditional.rounds;
-    ++key.group.round->functions;
     return core::Decide{member->request.id, key.group.round->entry, std::move(conditional.update), false,
                         of_group.key_size,  conditional.allows_ttl};
   }
@@ -191,11 +190,6 @@ Change Combiner::take_change(core::OpId group) {
   Round& round = *groups_.at(group)->group.round;
   round.running = false;
   return round.state == 0 ? Change::keep() : Change::store(std::move(round.entry->value), round.ttl);
-}
-
-bool Combiner::allows_repair(core::OpId group) const {
-  const Key& key = *groups_.at(group);
-  return key.group.round->functions == 1 && !key.members.empty() && rounds_left(key.members.front().request) > 0;
 }
 
 core::Ticket* Combiner::ticket_of(core::OpId group) {
@@ -239,6 +233,7 @@ void Combiner::finish_group(Key& key, const core::Outcome& outcome, TimePoint no
       error.code = *member->leaving;
       error.message = reason_for(error.code);
       error.cause = ErrorCause::none;
+      if (outcome.error().cause == ErrorCause::concurrent_write && error.maybe_applied) core::name_overwrite(error);
       core::name_slow_loop(error, session_.timer_lateness(member->request.place().lane, now));
     }
     if (!names_obstacle) explain_timeout(error, *member, key);

@@ -43,9 +43,6 @@ class Combiner {
   [[nodiscard]] std::optional<core::Decide> next_update(const core::Decide& of_group, TimePoint now);
   void on_updated(core::Decide updated, Result<Change> change, TimePoint now);
   [[nodiscard]] Change take_change(core::OpId group);
-  /// Whether that change is a single update's, whose function may run once more. Of several, some could keep an
-  /// overwritten entry while others change it.
-  [[nodiscard]] bool allows_repair(core::OpId group) const;
   /// The capacity to which the group's value is added; null if all members have left.
   [[nodiscard]] core::Ticket* ticket_of(core::OpId group);
 
@@ -70,8 +67,7 @@ class Combiner {
     std::optional<Version> found;
     std::optional<Entry> entry;  // with the changes so far
     std::optional<Duration> ttl{};
-    std::uint32_t state = 0;      // number of changes so far
-    std::uint32_t functions = 0;  // that have run so far
+    std::uint32_t state = 0;  // number of changes so far
     bool running = true;
   };
   struct Group {

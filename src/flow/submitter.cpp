@@ -51,7 +51,6 @@ void Submitter::decide(core::Decide& decide, const Updater& updater) {
     return;
   }
   Result<Change> change = is_group ? combiner_.take_change(decide.operation) : updater.run_function(decide);
-  if (is_group) decide.allows_repair = combiner_.allows_repair(decide.operation);
   // The ticket is null if the function has cancelled the operation.
   core::Ticket* ticket = is_group ? combiner_.ticket_of(decide.operation) : session_.undecided(decide.operation);
   if (ticket != nullptr && change && change->value()) admission_.grow(*ticket, change->value()->size());

@@ -208,8 +208,8 @@ class Checker(unittest.TestCase):
         self.assertEqual(self.anomalies_of("b swap 0>2 100 300 unknown", *rest), {})
         self.assertEqual(self.anomalies_of("b swap 0>2 100 300", *rest), {"later_commit": 1})
 
-    def test_repaired_update(self) -> None:
-        """the value of an update's previous round may show only between the value that it has overwritten and its repair"""
+    def test_corrected_update(self) -> None:
+        """the value of an update's previous round may show only between the value that it has overwritten and its correction"""
         self.assertEqual(self.anomalies_of("a put >1 0 150", "b swap 1>3>2 100 450", "c get 2> 310 311", "c get 3> 500 501"), {})
         applied_twice = ("b swap 1>3>2 0 600", "a swap 2>1 160 300", "c get 3> 700 701")
         self.assertNotEqual(self.anomalies_of(*applied_twice), {})

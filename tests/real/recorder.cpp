@@ -1,6 +1,6 @@
 // Reads and writes a few keys from several threads, and prints each operation with its times as a line of JSON, for
 // checker/. Every value is written by one operation only, so a read shows which write it has seen. Only a
-// repair can write it again.
+// correction can write it again.
 //
 //   recorder NAME URL STYLE SECONDS KEYS WRITERS KIND...
 //

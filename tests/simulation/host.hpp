@@ -91,7 +91,7 @@ class Host final : private NetworkSink, private test::Driver::Host {
   /// The numbers of the operations whose callback has not run.
   [[nodiscard]] std::vector<std::uint64_t> pending_operations() const;
   [[nodiscard]] const Guarantees& guarantees() const { return guarantees_; }
-  void separate_repairs() { guarantees_.separate_repairs(); }
+  void separate_corrections() { guarantees_.separate_corrections(); }
   [[nodiscard]] const Policy& policy() const { return policy_; }
   [[nodiscard]] Network& network() { return network_; }
   [[nodiscard]] const core::Session& session() const { return session_; }

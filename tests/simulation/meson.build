@@ -1,8 +1,8 @@
 # A library of its own, so that no unit of compilation mixes these checks with code that knows the client's state.
-guarantees = static_library('guarantees', 'guarantees/combined_writes.cpp', 'guarantees/concurrent_writes.cpp',
+guarantees = static_library('guarantees', 'guarantees/combined_writes.cpp', 'guarantees/concurrent_writes.cpp', 'guarantees/corrections.cpp',
   'guarantees/effects.cpp', 'guarantees/fail_fast.cpp', 'guarantees/failed_writes.cpp',
   'guarantees/flow_guarantees.cpp', 'guarantees/guarantees.cpp', 'guarantees/history.cpp', 'guarantees/limits.cpp',
-  'guarantees/linearizability.cpp', 'guarantees/repairs.cpp', 'guarantees/results.cpp', 'guarantees/shard_number.cpp',
+  'guarantees/linearizability.cpp', 'guarantees/results.cpp', 'guarantees/shard_number.cpp',
   'guarantees/shared_guarantees.cpp', 'guarantees/stored_writes.cpp', 'guarantees/timeouts.cpp',
   'guarantees/topology_events.cpp', 'guarantees/warnings.cpp', include_directories: tests_include,
   build_by_default: false,

@@ -84,6 +84,23 @@ bool is_recheck(const Mutation::Actions& actions, std::size_t index, const Polic
          });
 }
 
+bool is_correction(const Mutation::Actions& actions, std::size_t index, const Policy& policy) {
+  const auto* const write = std::get_if<core::Call>(&actions[index]);
+  const std::optional<std::uint64_t> number = write == nullptr ? std::nullopt : traced_in(write->metadata);
+  return number && writes(write->method) && policy.operation(*number).is_writing();
+}
+
+// The checks never see the chosen requests, and the session takes them for refused.
+void refuse_calls(Mutation::Actions& actions, Mutant& mutant, decltype(is_recheck)& is_chosen) {
+  for (std::size_t i = 0; i < actions.size(); ++i) {
+    if (!is_chosen(actions, i, mutant.policy())) continue;
+    const core::Call call = std::get<core::Call>(actions[i]);
+    actions.erase(actions.begin() + static_cast<std::ptrdiff_t>(i--));
+    mutant.session().on_reply({call.id, unimplemented, "Changed", Sent::unknown, {}, {}}, call.decided);
+    for (core::Action& next : mutant.session().take_actions()) actions.push_back(std::move(next));
+  }
+}
+
 constexpr Mutation all[] = {
     // --- Results and callbacks.
     {"a callback is dropped", "completion",
@@ -254,30 +271,21 @@ constexpr Mutation all[] = {
          request.conditional.reset();
      }},
     {"a condition is not rechecked", "conditions",
-     [](Mutation::Actions& actions, Mutant& mutant) {
-       for (std::size_t i = 0; i < actions.size(); ++i) {
-         if (!is_recheck(actions, i, mutant.policy())) continue;
-         const core::Call call = std::get<core::Call>(actions[i]);
-         actions.erase(actions.begin() + static_cast<std::ptrdiff_t>(i--));
-         mutant.session().on_reply({call.id, unimplemented, "Changed", Sent::unknown, {}, {}}, call.decided);
-         for (core::Action& next : mutant.session().take_actions()) actions.push_back(std::move(next));
-       }
-     }},
+     [](Mutation::Actions& actions, Mutant& mutant) { refuse_calls(actions, mutant, is_recheck); }},
     {"a conditional write succeeds whatever its rechecks have found", "conditions",
      [](core::Completion& end) {
-       if (has_failed(end, ErrorCode::precondition_failed) && end.outcome.error().message.contains("was stored over"))
+       if (has_failed(end, ErrorCode::precondition_failed) && end.outcome.error().message.contains("may be stored over"))
          succeed(end);
      }},
-    {"a conditional write does not repair what it has overwritten", "conditions",
-     [](core::Decide& decide) { decide.allows_repair = false; }},
-    {"a repair has no condition", "conditions",
+    {"a conditional write is not corrected", "conditions",
+     [](Mutation::Actions& actions, Mutant& mutant) { refuse_calls(actions, mutant, is_correction); }},
+    {"a correction has no condition", "conditions",
      [](Outgoing& request) {
-       if (request.operation.stored_put() != nullptr)
-         rewrite(request.call, [](testing::Write& write) { write.if_match.reset(); });
+       if (request.operation.is_writing()) rewrite(request.call, [](testing::Write& write) { write.if_match.reset(); });
      }},
-    {"a repair applies an update to its own value", "conditions",
+    {"a correction applies an update to its own value", "conditions",
      [](core::Decide& decide, Mutant& mutant) {
-       if (!decide.repairs) return;
+       if (!decide.corrects) return;
        const auto& operations = mutant.policy().operations();
        decide.found->value = text_of(std::ranges::find(operations, decide.operation, &OperationRecord::id)->value);
      }},

@@ -97,7 +97,7 @@ class World {
     pass(5s);
     std::vector<const ObservedOperation*> operations;
     for (const std::unique_ptr<Host>& host : hosts_) {
-      host->separate_repairs();
+      host->separate_corrections();
       std::ranges::copy(host->guarantees().senders(), std::back_inserter(operations));
     }
     const Effects effects{operations};

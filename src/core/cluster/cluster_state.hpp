@@ -159,6 +159,10 @@ class ClusterState {
   /// The size for per-node tables: includes absent nodes.
   [[nodiscard]] std::size_t index_count() const { return nodes_.size(); }
   [[nodiscard]] std::size_t node_count() const { return present_count_; }
+  /// Several addresses may all be those of one server, which only a view can show.
+  [[nodiscard]] bool may_be_cluster() const {
+    return shard_knowledge_.has_peers() || (node_count() > 1 && !shard_knowledge_.has_views());
+  }
   [[nodiscard]] std::size_t count_nodes(NodeHealth health) const;
   /// Set until one of the two nodes is removed, or their views show that they share their data after all.
   [[nodiscard]] const std::optional<SeparateStores>& separate_stores() const { return separate_stores_; }

@@ -40,7 +40,7 @@ bool Confirmation::misses_first_read(const WriteContext& context) {
 void Confirmation::on_first_read(const std::optional<Entry>& found) {
   history_.before = before_of(found);
   has_seen_other_write_ = false;
-  overwritten_.reset();
+  other_entry_.reset();
 }
 
 void Confirmation::on_sent(const WriteContext& context) {
@@ -52,11 +52,10 @@ void Confirmation::on_sent(const WriteContext& context) {
 }
 
 void Confirmation::on_recheck(const Confirmer& confirmer, const std::optional<Entry>& found) {
-  if (history_.sent == TimePoint{}) return;  // It belongs to the write before a repair.
   const bool shows_other = confirmer.shows_other_write(request_, found);
   if (shows_other) has_seen_other_write_ = true;
   // An entry that has been removed or has expired since the previous recheck must not come back.
-  if (shows_other || !found) overwritten_ = found;
+  if (shows_other || !found) other_entry_ = found;
   if (!found || found->version.index <= request_.expected.value_or(Version{}).index) return;
   first_rechecked_ = std::min(first_rechecked_.value_or(found->version.index), found->version.index);
 }
@@ -94,7 +93,6 @@ bool Confirmation::on_leader_change(const WriteContext& context) {
 Conclusion Confirmation::on_read_back(const WriteContext& context, const CallRecord& read,
                                       const std::optional<Entry>& found, std::optional<WatchId> stream) {
   found_ = version_of(found);
-  found_at_ = context.now;
   if (history_.answered && read.node != history_.node) history_.leader_changed = true;
   const Confirmer::Finding finding = context.confirmer.judge(request_, history_, found, context.now, stream);
   switch (finding.fate) {
@@ -205,21 +203,6 @@ Conclusion Confirmation::look_for_proof(const WriteContext& context) {
   const TimePoint last_start = std::min(request_.deadline, context.closes) - server::time_for_a_write;
   awaits_proof_ = looks_again < std::min(history_.at + longest_wait, last_start);
   return {.kind = awaits_proof_ ? Kind::undecided : Kind::unknown, .at = looks_again};
-}
-
-// --- repairs ---
-
-/// An entry that is older than this write's own can't be built on it, unless an earlier attempt was applied too.
-std::optional<Entry> Confirmation::take_overwritten() {
-  const bool is_older = overwritten_ && found_ && overwritten_->version.index < found_->index;
-  if (!is_older || history_.has_unknown_outcome) return std::nullopt;
-  return std::exchange(overwritten_, std::nullopt);
-}
-
-void Confirmation::start_repair() {
-  forget_attempts();
-  history_.before = Before{found_};
-  has_seen_other_write_ = false;
 }
 
 // --- replaced writes ---

@@ -72,10 +72,6 @@ class Confirmation {
   [[nodiscard]] bool try_repeat_lost(const WriteContext& context, TimePoint starts);
   /// The write starts over as if it were new.
   void forget_attempts() { history_ = {}; }
-  /// After `Kind::overwrote`: the other client's entry, if it is known and certainly lacks this write's change.
-  [[nodiscard]] std::optional<Entry> take_overwritten();
-  /// The next attempt is a new write, on the condition that the key still has what the read-back has found.
-  void start_repair();
 
   [[nodiscard]] bool awaits_proof() const { return awaits_proof_; }
   [[nodiscard]] bool has_first_read() const { return history_.before.has_value(); }
@@ -89,7 +85,11 @@ class Confirmation {
   }
   /// The version that the last read-back has found.
   [[nodiscard]] std::optional<Version> found() const { return found_; }
-  [[nodiscard]] TimePoint found_at() const { return found_at_; }
+  /// When the latest write request was sent.
+  [[nodiscard]] TimePoint sent() const { return history_.sent; }
+  [[nodiscard]] bool has_seen_other_write() const { return has_seen_other_write_; }
+  /// The latest entry of another client that a recheck has found, unless it has gone since.
+  [[nodiscard]] const std::optional<Entry>& other_entry() const { return other_entry_; }
   /// The writes that its shard has lost in a row, up to this write's last loss.
   [[nodiscard]] std::uint32_t losses() const { return losses_; }
 
@@ -111,8 +111,7 @@ class Confirmation {
   const Request& request_;
   WriteHistory history_;
   std::optional<Version> found_;
-  TimePoint found_at_{};
-  std::optional<Entry> overwritten_;       // the latest entry of another client that a recheck has found
+  std::optional<Entry> other_entry_;
   std::optional<Confirmer::Doubt> doubt_;  // while the offset of the shard is being measured
   std::optional<std::size_t> lost_by_;     // the leader that has lost it, if other nodes may have it
   std::uint32_t losses_ = 0;

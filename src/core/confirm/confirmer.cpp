@@ -68,6 +68,10 @@ std::uint32_t Confirmer::commits_to_spread(const Request& request, std::optional
   // The client that has won the last conflict backs off as far as the losers. Otherwise it would compete for every
   // commit, until the other clients have no round left.
   if (request.is_group && contention > 0) contention = max_commits_for_a_group;
+  // Programs that are woken together often claim a key with the same value. Two such writes can't be told apart if they
+  // get the same index, which a random delay makes rare.
+  if (request.conditional && request.conditional->kind == Conditional::Kind::absent && confirms(leader))
+    contention = std::max(contention, 1U);
   const bool compares_bytes = request.conditional && request.method != wire::Method::remove;
   const auto offsets = compares_bytes && !request.user_idempotency_key ? offsets_.find(request.shard) : offsets_.end();
   if (offsets != offsets_.end())

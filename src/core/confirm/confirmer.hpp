@@ -88,6 +88,13 @@ class Confirmer {
   /// Whether a recheck of this conditional write has found what another client has stored since the check.
   [[nodiscard]] bool shows_other_write(const Request& request, const std::optional<Entry>& found) const;
 
+  /// Whether the server that has given this version makes writes wait for a commit. On any other, an entry that a
+  /// recheck finds may be built on the write that is in flight.
+  [[nodiscard]] bool commits_at_intervals(Version version) const {
+    return server::has_placeholder_term(version) &&
+           typical_latency_.value_or(server::commit_interval) >= server::fastest_commit;
+  }
+
   // What the read-back shows.
   /// Whether a read took so long that the server may have been frozen, and may apply an unanswered write after it.
   [[nodiscard]] bool detect_stall(const CallRecord& read, TimePoint now);

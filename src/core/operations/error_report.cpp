@@ -17,14 +17,11 @@ void add(Error& error, ErrorCause cause, std::string_view text) {
   error.message += text;
 }
 
-/// A new leader can return an old value, so with several nodes the overwritten entry may be this client's own.
+/// A new leader can return an old value, so in a cluster the overwritten entry may be this client's own.
 void add_overwrite(Error& error, const ErrorFacts& facts) {
-  if (facts.has_several_nodes) {
-    return add(error, ErrorCause::write_unconfirmed,
-               "this write was stored over an entry that the check of its condition has not seen");
-  }
-  add(error, ErrorCause::concurrent_write,
-      "this write was stored over another client's, which came after the condition was checked");
+  if (!facts.may_be_cluster) return name_overwrite(error);
+  add(error, ErrorCause::write_unconfirmed,
+      "this write may be stored over an entry that the check of its condition has not seen");
 }
 
 bool is_unanswered(ErrorCode code) { return code == ErrorCode::unavailable || code == ErrorCode::deadline_exceeded; }
@@ -235,8 +232,9 @@ void add_ending(Error& error, const ErrorFacts& facts) {
     case Ending::overwrote:
       return add_overwrite(error, facts);
     case Ending::restored:
-      add_overwrite(error, facts);
-      return say("the other value is back, but this one could be read meanwhile");
+      return add(error, ErrorCause::concurrent_write,
+                 "another client's write came after the condition was checked; the other value is back, with a new "
+                 "version");
     case Ending::read_denied:
       add(error, ErrorCause::read_denied,
           "the client may not read the key to confirm the write: permit reads, or set confirm=never to accept that "
@@ -256,7 +254,9 @@ void add_ending(Error& error, const ErrorFacts& facts) {
 }
 
 void add_outcome_of_write(Error& error, const ErrorFacts& facts) {
-  if (facts.write.has_overwritten) return add_overwrite(error, facts);
+  // A failed condition explains the other entry already.
+  const bool is_refused = error.code == ErrorCode::precondition_failed;
+  if (facts.write.has_seen_other_write && error.maybe_applied && !is_refused) return add_overwrite(error, facts);
   if (drops_writes(facts) || facts.ending == Ending::replaced) return;
   if (facts.write.acknowledged)
     add(error, ErrorCause::write_unconfirmed, "the write was acknowledged, but could not be confirmed");
@@ -358,6 +358,12 @@ void name_slow_loop(Error& error, std::optional<Duration> timer_lateness) {
   add(error, ErrorCause::slow_loop,
       "the event loop is slow: its timers are " + util::to_text(*timer_lateness) +
           " late, and a shard gets one write in each iteration, so run the client on a thread without long work");
+}
+
+void name_overwrite(Error& error) {
+  add(error, ErrorCause::none,
+      "this write may be stored over another client's, which came after the condition was checked");
+  error.cause = ErrorCause::concurrent_write;  // It decides who owns a claim, so no other cause may hide it.
 }
 
 std::string remedies_for_denied_lock() {

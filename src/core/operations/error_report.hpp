@@ -38,7 +38,7 @@ enum class Ending : std::uint8_t {
   not_visible,            ///< The read-back does not show the write, and does not prove its loss.
   replaced,               ///< The read-back shows another client's write, and this one is not sent again.
   overwrote,              ///< A recheck has shown another client's write, over which this conditional one is stored.
-  restored,               ///< The same, and a repair has brought the other client's value back.
+  restored,               ///< The same, and a correction has brought the other client's value back.
   read_denied,            ///< The client may not read the key. `Verdict::detail` has the refusal.
   not_readable,           ///< A vector write was acknowledged, and no read can confirm it.
   leader_changed,         ///< The read-back does not show the write, and the leader has changed since.
@@ -49,7 +49,7 @@ enum class Ending : std::uint8_t {
 struct WriteSummary {
   bool may_be_applied = false;               ///< By an attempt that is in flight or has ended.
   bool acknowledged = false;                 ///< The server has acknowledged the write, and no read has confirmed it.
-  bool has_overwritten = false;              ///< It is stored over another client's write, and a repair has begun.
+  bool has_seen_other_write = false;         ///< A recheck has found another client's entry.
   std::uint32_t losses = 0;                  ///< The writes that the shard has lost in a row.
   bool own_idempotency_key = false;          ///< The user chose the idempotency key.
   bool could_be_repeatable = false;          ///< The option `repeatable` applies to this write, and is not set.
@@ -89,7 +89,7 @@ struct ErrorFacts {
   std::optional<Obstacle> outage{};  ///< Set if connecting to every node fails at present.
   std::string named_leader{};        ///< The leader that the last refusal has named; empty if it has named none.
   bool has_only_down_nodes = false;  ///< The health of every node is `down`.
-  bool has_several_nodes = false;    ///< The client's list of nodes has more than one.
+  bool may_be_cluster = false;       ///< See `ClusterState::may_be_cluster`.
   bool lacks_token = false;          ///< The operation has no request in flight, and operations wait for a token.
 };
 
@@ -118,6 +118,9 @@ void name_slow_loop(Error& error, std::optional<Duration> timer_lateness);
 [[nodiscard]] constexpr bool is_connect_failure(ErrorCause cause) {
   return cause == ErrorCause::connection_refused || cause == ErrorCause::no_connection;
 }
+
+/// Adds to the error of a conditional write that its recheck has found another client's entry.
+void name_overwrite(Error& error);
 
 /// What the user can do if a client waits for a shard because it may not write the lock for openings.
 [[nodiscard]] std::string remedies_for_denied_lock();

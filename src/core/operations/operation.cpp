@@ -62,9 +62,9 @@ Phase Operation::phase() const {
 
 ErrorFacts Operation::facts(Ending ending, Verdict verdict) const {
   ErrorFacts facts{ending, std::move(verdict), shard(), phase(), writes(), request_.expected, write.summary()};
-  // Why a repair has failed matters less to the user than what it has left unrepaired.
-  if (const step::Fail* const failure = write.failure_before_repair();
-      failure != nullptr && ending != Ending::restored && ending != Ending::interrupted) {
+  // Why a correction has failed matters less to the user than what it has left uncorrected.
+  const bool is_explained = ending == Ending::restored || ending == Ending::overwrote || ending == Ending::interrupted;
+  if (const std::optional<step::Fail> failure = write.failure_without_correction(); failure && !is_explained) {
     facts.ending = failure->ending;
     facts.verdict = failure->why;
   }

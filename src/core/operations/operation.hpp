@@ -102,9 +102,10 @@ class Operation {
   struct Timers {
     TimerId deadline;
     TimerId wake;
-    TimerId second;  ///< For a second request.
-    TimerId recheck;
+    TimerId second;   ///< For a second request.
+    TimerId recheck;  ///< Also for the correction that may follow.
   } timers;
+  CallId corrected{};          ///< The first write of its `Correction`, while that is in flight.
   std::vector<OpId> rechecks;  ///< The reads that were started beside its latest write request.
 
  private:

@@ -96,6 +96,8 @@ class ShardKnowledge {
   [[nodiscard]] bool has_proven_total(std::size_t node) const { return proven_numbers(node_at(node)).is_only(total_); }
   /// Whether the last view has listed several nodes.
   [[nodiscard]] bool has_peers() const { return has_peers_; }
+  /// Whether `has_view` holds for any node.
+  [[nodiscard]] bool has_views() const;
   /// Whether any view has named a leader.
   [[nodiscard]] bool has_leaders() const { return has_leaders_; }
   [[nodiscard]] std::uint32_t total() const { return total_; }
@@ -197,7 +199,6 @@ class ShardKnowledge {
   [[nodiscard]] bool relies_on_total() const { return given_.is_pinned || is_stream_refused_; }
   [[nodiscard]] bool trusts_total(const Node& node) const;
   [[nodiscard]] bool lists_hint(const Node& node) const;
-  [[nodiscard]] bool has_views() const;
   [[nodiscard]] bool is_suspect() const;
   void combine_evidence();
   void follow_evidence(const Node& node);

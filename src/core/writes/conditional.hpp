@@ -22,7 +22,6 @@ struct Conditional {
   std::uint32_t rounds = 0;      ///< Calls of `update` so far.
   bool decided = false;          ///< With `update`: there is a result, valid while the key is unchanged.
   bool allows_ttl = false;       ///< With `update`: `UpdateOptions::unenforced`.
-  bool allows_repair = true;     ///< With `update`: `Decide::allows_repair` of its latest round.
 };
 
 [[nodiscard]] inline std::optional<Version> version_of(const std::optional<Entry>& entry) {

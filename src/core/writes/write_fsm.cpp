@@ -56,18 +56,17 @@ Decide WriteFsm::decide(std::optional<Entry> found) {
                 request_.has_idempotency_key,
                 conditional.key.size(),
                 conditional.allows_ttl,
-                repair_ != nullptr};
+                correction_ != nullptr};
 }
 
 WriteStep WriteFsm::on_decided(Decide decided, const Change& change, std::string_view idempotency_key) {
   Conditional& conditional = *request_.conditional;
   const std::optional<Version> found = version_of(decided.found);
-  if (!change.value() && !repair_) return Success{Updated{found, false, conditional.rounds}};
+  if (!change.value() && !correction_) return Success{Updated{found, false, conditional.rounds}};
   conditional.update = std::move(decided.update);
   conditional.decided = true;
-  conditional.allows_repair = decided.allows_repair;
   if (!change.value()) return restore(*decided.found, idempotency_key);
-  if (!repair_) request_.expected = found;
+  request_.expected = found;
   set_put(*change.value(), change.ttl(), idempotency_key);
   return enter(Stage::request);
 }
@@ -89,6 +88,10 @@ std::optional<WriteStep> WriteFsm::on_resumed(const WriteContext& context) {
 
 step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited) {
   const std::uint32_t lane = request_.place().lane;
+  if (correction_) {  // It has no time to wait behind other writes, and must not collide with them.
+    const TimePoint at = context.pipeline.reserve_gap(lane, context.now);
+    return {at > context.now ? std::optional{at} : std::nullopt};
+  }
   if (confirmation_.misses_first_read(context)) return enter(Stage::first_read);
   if (!request_.is_bulk_write() || !request_.may_apply_twice) context.pipeline.end_fast_start(context.now);
 
@@ -123,7 +126,7 @@ step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited
 /// Only a write that has waited for most of its time can be too late. Otherwise one with a short timeout would never be
 /// sent, and never correct the estimate of its duration.
 bool WriteFsm::is_too_late(const WriteContext& context) const {
-  if (repair_) return context.now > repair_->until;
+  if (correction_) return context.now > corrects_until_;
   if (may_be_applied()) return false;
   // The first read of a write that can restart does not count as waiting, because a slow link would take that time at
   // each start. A restart costs little, so such a write keeps a wider margin.
@@ -152,14 +155,17 @@ WriteStep WriteFsm::on_answer(const WriteContext& context, const CallRecord& cal
   const Version version = std::get<Version>(answer);
   context.pipeline.on_acknowledged(request_.place().lane, call.started,
                                    context.confirmer.earliest_arrival(call, context.now) - call.started);
-  if (!confirmation_.on_acknowledged(context, call, version, stream)) return succeed(context, version);
-  return enter(Stage::read_back);
+  if (!confirmation_.on_acknowledged(context, call, version, stream) && !correction_) return succeed(version);
+  enter(Stage::read_back);
+  return step::Send{correction_ && correction_->awaits_first_answer() ? std::optional{request_.deadline}
+                                                                      : std::nullopt};
 }
 
 // --- 4. the read-back ---
 
 WriteStep WriteFsm::on_read_back(const WriteContext& context, const CallRecord& call, const std::optional<Entry>& found,
                                  std::optional<WatchId> stream) {
+  if (correction_) correction_->on_read_back(found, call.started, context.confirmer.round_trip(call.node), context.now);
   if (!confirmation_.acknowledged() &&
       (context.confirmer.detect_stall(call, context.now) || may_still_apply(context.now))) {
     // The server may apply the unanswered write after this read, which then proves nothing.
@@ -171,9 +177,10 @@ WriteStep WriteFsm::on_read_back(const WriteContext& context, const CallRecord& 
 
 WriteStep WriteFsm::follow(const WriteContext& context, const Conclusion& conclusion) {
   using Kind = Conclusion::Kind;
+  if (correction_ && conclusion.kind != Kind::undecided) return end_correction(context, conclusion);
   switch (conclusion.kind) {
     case Kind::success:
-      return succeed(context, conclusion.version);
+      return succeed(conclusion.version);
     case Kind::undecided:
       return step::Send{conclusion.at};
     case Kind::unapplied:
@@ -181,7 +188,6 @@ WriteStep WriteFsm::follow(const WriteContext& context, const Conclusion& conclu
       return enter(Stage::request);  // under the same idempotency key
     case Kind::lost: {
       renew_idempotency_key(context);
-      if (repair_) return resend_repair(context);
       const step::Send again = std::get<step::Send>(start(context));
       if (confirmation_.try_repeat_lost(context, again.not_before.value_or(context.now))) return again;
       return abort_with(Ending::not_stored);
@@ -193,12 +199,10 @@ WriteStep WriteFsm::follow(const WriteContext& context, const Conclusion& conclu
     case Kind::given_up:
       return fail_unconfirmed(Ending::replaced);
     case Kind::overwrote:
-      return on_overwrite(context);
+      context.env.counters.writes.overwrites_detected.add();
+      return fail_unconfirmed(Ending::overwrote);
     case Kind::conflict:
-      context.pipeline.on_conflict(request_.place(), context.now);
-      if (!may_decide_again()) return fail_condition(confirmation_.found());
-      request_.conditional->decided = false;
-      return start(context);
+      return on_conflict(context);
     case Kind::unknown:
     case Kind::new_leader:
       break;
@@ -207,6 +211,13 @@ WriteStep WriteFsm::follow(const WriteContext& context, const Conclusion& conclu
   if (request_.may_apply_twice) return repeat(context);
   return conclusion.kind == Kind::new_leader ? abort_with(Ending::leader_changed)
                                              : fail_unconfirmed(Ending::not_visible);
+}
+
+WriteStep WriteFsm::on_conflict(const WriteContext& context) {
+  context.pipeline.on_conflict(request_.place(), context.now);
+  if (!may_decide_again()) return fail_condition(confirmation_.found());
+  request_.conditional->decided = false;
+  return start(context);
 }
 
 /// A repeatable write starts over after an unknown outcome, as if its user had submitted it again.
@@ -227,42 +238,81 @@ void WriteFsm::renew_idempotency_key(const WriteContext& context) {
   if (request_.has_idempotency_key) idempotency_key_ = context.env.random.token();
 }
 
-// --- 5. the repair of an overwrite ---
+// --- 5. the correction of an overwrite ---
 
-WriteStep WriteFsm::on_overwrite(const WriteContext& context) {
-  context.env.counters.writes.overwrites_detected.add();
-  step::Fail failure = fail_unconfirmed(Ending::overwrote);
-  std::optional<Entry> overwritten = confirmation_.take_overwritten();
-  const TimePoint until = confirmation_.found_at() + server::repair_window;
-  if (!overwritten || !may_repair() || context.now > until) return failure;
-
-  repair_ = std::make_unique<Repair>(Repair{std::move(failure), until});
-  maybe_applied_before_ = true;
-  request_.expected = confirmation_.found();
-  confirmation_.start_repair();
-  if (request_.is_update()) return decide(std::move(overwritten));
-  return restore(*overwritten, request_.has_idempotency_key ? context.env.random.token() : std::string{});
+/// The write's commit comes an interval after the other entry's, and so at least that long after the key was last seen
+/// unchanged. The server sees that on the arrival of a version, and the client a round trip before it sends the write.
+std::optional<TimePoint> WriteFsm::on_recheck(const WriteContext& context, const std::optional<Entry>& found,
+                                              TimePoint asked) {
+  const TimePoint sent = confirmation_.sent();
+  if (asked < sent || sent == TimePoint{}) return std::nullopt;  // It belongs to an earlier request.
+  const bool is_news = !confirmation_.has_seen_other_write();
+  confirmation_.on_recheck(context.confirmer, found);
+  if (!is_news || !may_correct(context)) return std::nullopt;
+  const bool went_with_write = asked == sent;
+  const TimePoint unchanged = went_with_write ? read_at_ - (context.now - asked) : sent;
+  corrects_until_ = unchanged + server::time_for_correction;
+  return went_with_write ? context.now : context.now + server::wait_for_first_poll;
 }
 
-/// A remove leaves no version on which a repair could depend. Under the user's idempotency key, the entry may be that
-/// of an earlier call.
-bool WriteFsm::may_repair() const {
-  if (repair_ || request_.method != wire::Method::put || request_.user_idempotency_key) return false;
-  return !request_.is_update() || (may_decide_again() && request_.conditional->allows_repair);
+/// A remove has no condition that the server checks. Under the user's idempotency key, the entry may be that of an
+/// earlier call, and after an unknown outcome it may contain this write.
+bool WriteFsm::may_correct(const WriteContext& context) const {
+  if (correction_ || unknown_outcome_ || request_.method != wire::Method::put || request_.user_idempotency_key)
+    return false;
+  const std::optional<Entry>& other = confirmation_.other_entry();
+  if (!other || context.cluster.may_be_cluster()) return false;
+  if (!context.confirmer.commits_at_intervals(other->version)) return false;
+  return !request_.is_update() || may_decide_again();
+}
+
+std::optional<WriteStep> WriteFsm::try_correct(const WriteContext& context) {
+  if (!may_correct(context) || context.now > corrects_until_) return std::nullopt;
+  context.env.counters.writes.overwrites_detected.add();
+  Entry other = *confirmation_.other_entry();
+  correction_ = std::make_unique<Correction>(
+      Correction::FirstWrite{request_.payload, request_.expected, confirmation_.sent()}, other.version);
+  request_.expected = other.version;
+  confirmation_.forget_attempts();
+  confirmation_.on_first_read(other);
+  if (request_.is_update()) return decide(std::move(other));
+  return restore(other, request_.has_idempotency_key ? context.env.random.token() : std::string{});
 }
 
 /// A read does not report the time to live, so the restored entry has none.
-step::Send WriteFsm::restore(const Entry& overwritten, std::string_view idempotency_key) {
-  repair_->restores = true;
-  set_put(overwritten.value, std::nullopt, idempotency_key);
+step::Send WriteFsm::restore(const Entry& other, std::string_view idempotency_key) {
+  correction_->restores = true;
+  set_put(other.value, std::nullopt, idempotency_key);
   return enter(Stage::request);
 }
 
-/// The key is unchanged, so the server has dropped the repair for a write of another key. There is no time to back off.
-step::Send WriteFsm::resend_repair(const WriteContext& context) {
-  context.env.counters.writes.lost_writes_repeated.add();
-  enter(Stage::request);
-  return {context.now + context.env.random.jitter(server::contention_jitter)};
+bool WriteFsm::on_first_answer(const WriteContext& context, const CallRecord& call, Correction::Answer answer) {
+  correction_->on_first_answer(answer, context.confirmer.earliest_arrival(call, context.now));
+  if (answer == Correction::Answer::unknown) applies_until_ = context.now + context.env.options.writes.lane_settle;
+  return stage_ == Stage::read_back;
+}
+
+/// If neither write has been visible, they count as one that has met a conflict. Otherwise no round may follow, because
+/// the key's value may contain the first one.
+WriteStep WriteFsm::end_correction(const WriteContext& context, const Conclusion& conclusion) {
+  using Kind = Conclusion::Kind;
+  step::Fail failure = *failure_without_correction();
+  failure.why.mismatch->actual = confirmation_.found();
+  const bool is_stored = conclusion.kind == Kind::success && correction_->is_first_over();
+  const bool is_unstored = conclusion.kind == Kind::lost || conclusion.kind == Kind::conflict;
+  if (!is_stored && !(is_unstored && correction_->was_first_hidden())) return failure;
+  context.env.counters.writes.overwrites_repaired.add();
+  if (is_stored) return correction_->restores ? step::Fail{failure.why, Ending::restored} : succeed(conclusion.version);
+  request_.expected = std::exchange(correction_, nullptr)->first().expected;
+  return on_conflict(context);
+}
+
+std::optional<step::Fail> WriteFsm::failure_without_correction() const {
+  if (!correction_) return std::nullopt;
+  step::Fail failure = fail_condition(correction_->other());
+  failure.why.mismatch->expected = correction_->first().expected;
+  failure.ending = Ending::overwrote;
+  return failure;
 }
 
 // --- 6. failed requests ---
@@ -292,7 +342,7 @@ Decision WriteFsm::on_failure(const WriteContext& context, const Verdict& verdic
 /// The attempt certainly had no effect, so any retry is safe.
 Decision WriteFsm::on_refusal(const WriteContext& context, const Verdict& verdict, Decision retry) {
   applies_until_ = {};
-  if (repair_) return {Decision::Kind::finish};
+  if (correction_) return {Decision::Kind::finish};
   // A put without a version can be refused with the same code for other reasons.
   const bool has_changed = verdict.code == ErrorCode::precondition_failed && (request_.expected || verdict.mismatch);
   if (has_changed && may_decide_again()) {
@@ -311,7 +361,7 @@ Decision WriteFsm::on_unknown_outcome(const WriteContext& context, const Verdict
   unknown_outcome_ = verdict;
   confirmation_.on_unknown_outcome();
   applies_until_ = context.now + context.env.options.writes.lane_settle;
-  if (repair_ || !request_.may_be_resent() || retry.kind == Decision::Kind::finish) return {Decision::Kind::finish};
+  if (correction_ || !request_.may_be_resent() || retry.kind == Decision::Kind::finish) return {Decision::Kind::finish};
 
   // NoriKV 0.1.0 records an idempotency key only when it answers, so it would apply the retry too, over what others
   // have written since. Unless the server compares versions, the key is read first.
@@ -345,13 +395,7 @@ WriteStep WriteFsm::on_no_retry(const WriteContext& context, const Verdict& verd
 
 // --- 7. the result ---
 
-WriteStep WriteFsm::succeed(const WriteContext& context, Version version) const {
-  if (repair_) context.env.counters.writes.overwrites_repaired.add();
-  if (repair_ && repair_->restores) {
-    step::Fail failure{repair_->failure.why, Ending::restored};
-    failure.why.mismatch->actual = version;
-    return failure;
-  }
+WriteStep WriteFsm::succeed(Version version) const {
   if (request_.is_update()) return Success{Updated{version, true, request_.conditional->rounds}};
   return Success{version};
 }
@@ -376,7 +420,7 @@ step::Fail WriteFsm::fail_unconfirmed(Ending ending) const {
 WriteSummary WriteFsm::summary() const {
   return {.may_be_applied = may_be_applied(),
           .acknowledged = confirmation_.acknowledged().has_value(),
-          .has_overwritten = repair_ != nullptr,
+          .has_seen_other_write = confirmation_.has_seen_other_write() || correction_,
           .losses = confirmation_.losses(),
           .own_idempotency_key = request_.user_idempotency_key,
           .could_be_repeatable = request_.is_plain_write() && !request_.may_apply_twice};
@@ -392,9 +436,9 @@ step::Send WriteFsm::enter(Stage stage) {
   return {};
 }
 
-/// Never after an unknown outcome or a repair: the new value may contain this update, which would be applied twice.
+/// Never after an unknown outcome or a correction: the new value may contain this update, which would be applied twice.
 bool WriteFsm::may_decide_again() const {
-  if (unknown_outcome_ || repair_) return false;
+  if (unknown_outcome_ || correction_) return false;
   return request_.is_update() && request_.conditional->rounds < request_.conditional->max_rounds;
 }
 

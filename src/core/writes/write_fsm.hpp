@@ -12,6 +12,7 @@
 #include "core/operations/error_report.hpp"
 #include "core/operations/request.hpp"
 #include "core/operations/retry_policy.hpp"
+#include "core/writes/correction.hpp"
 
 namespace norikv::core {
 
@@ -47,9 +48,9 @@ using WriteStep = std::variant<step::Send, Decide, Success, step::Fail>;
 ///       │                                               │ └ replaced ┤
 ///       └────────────── version mismatch ───────────────┴────────────┴── lost, conflict, or repeatable
 ///
-/// A conditional put that has overwritten another client's entry makes one *repair*. It writes again, on the condition
-/// that the key still has its own version. An update stores what its function makes of the overwritten entry, and then
-/// succeeds. Any other put restores that entry and fails, as does an update whose function keeps it.
+/// A conditional put that is about to overwrite another client's entry sends one `Correction`. An update stores what
+/// its function makes of that entry, and then succeeds. Any other put restores the entry and fails, as does an update
+/// whose function keeps it.
 class WriteFsm {
  public:
   /// An update stores the put of each round in `request`.
@@ -64,8 +65,8 @@ class WriteFsm {
   [[nodiscard]] WriteStep on_decided(Decide decided, const Change& change, std::string_view idempotency_key);
   /// What the write does instead of its next request, if it waits for the proof of a loss.
   [[nodiscard]] std::optional<WriteStep> on_resumed(const WriteContext& context);
-  /// Whether the deadline would leave the outcome of the write request unknown, or the time for a repair has passed.
-  /// Ask before `on_ready_to_send`.
+  /// Whether the deadline would leave the outcome of the write request unknown, or the time for a correction has
+  /// passed. Ask before `on_ready_to_send`.
   [[nodiscard]] bool is_too_late(const WriteContext& context) const;
   /// What the request has last waited for.
   enum class Waited : std::uint8_t { for_slot, for_interval, otherwise };
@@ -78,9 +79,13 @@ class WriteFsm {
   [[nodiscard]] bool needs_recheck(const WriteContext& context) const {
     return request_.has_condition() && confirmation_.is_needed(context);
   }
-  void on_recheck(const Confirmer& confirmer, const std::optional<Entry>& found) {
-    confirmation_.on_recheck(confirmer, found);
-  }
+  /// `asked`: when the recheck was started. Returns when to call `try_correct`, if the write has no answer by then.
+  [[nodiscard]] std::optional<TimePoint> on_recheck(const WriteContext& context, const std::optional<Entry>& found,
+                                                    TimePoint asked);
+  /// With a step, the request in flight becomes the first write of a correction, and `on_first_answer` must follow.
+  [[nodiscard]] std::optional<WriteStep> try_correct(const WriteContext& context);
+  /// Returns whether the write has been waiting for this answer.
+  [[nodiscard]] bool on_first_answer(const WriteContext& context, const CallRecord& call, Correction::Answer answer);
   /// `stream`: the topology stream to the node.
   [[nodiscard]] WriteStep on_answer(const WriteContext& context, const CallRecord& call, Success answer,
                                     std::optional<WatchId> stream);
@@ -106,25 +111,21 @@ class WriteFsm {
   /// Overrides the payload's idempotency key, unless empty.
   [[nodiscard]] const std::string& idempotency_key() const { return idempotency_key_; }
   /// Whether the server may yet apply an attempt that has failed.
-  [[nodiscard]] bool may_still_apply(TimePoint now) const { return now < applies_until_; }
+  [[nodiscard]] bool may_still_apply(TimePoint now) const {
+    return now < applies_until_ || (correction_ && correction_->awaits_first_answer());
+  }
   /// What is known about the write for its error, however it ends.
   [[nodiscard]] WriteSummary summary() const;
-  /// The failure that a repair is trying to avert; null if there is no repair.
-  [[nodiscard]] const step::Fail* failure_before_repair() const { return repair_ ? &repair_->failure : nullptr; }
+  /// The failure that a correction is trying to avert, if there is one.
+  [[nodiscard]] std::optional<step::Fail> failure_without_correction() const;
 
  private:
-  struct Repair {
-    step::Fail failure;
-    TimePoint until{};      // It is not sent after this time.
-    bool restores = false;  // It writes the overwritten value unchanged.
-  };
-
   [[nodiscard]] Decide decide(std::optional<Entry> found);
   void set_put(std::string_view value, std::optional<Duration> ttl, std::string_view idempotency_key);
-  [[nodiscard]] WriteStep on_overwrite(const WriteContext& context);
-  [[nodiscard]] bool may_repair() const;
-  [[nodiscard]] step::Send restore(const Entry& overwritten, std::string_view idempotency_key);
-  [[nodiscard]] step::Send resend_repair(const WriteContext& context);
+  [[nodiscard]] bool may_correct(const WriteContext& context) const;
+  [[nodiscard]] step::Send restore(const Entry& other, std::string_view idempotency_key);
+  [[nodiscard]] WriteStep end_correction(const WriteContext& context, const Conclusion& conclusion);
+  [[nodiscard]] WriteStep on_conflict(const WriteContext& context);
   [[nodiscard]] WriteStep follow(const WriteContext& context, const Conclusion& conclusion);
   [[nodiscard]] step::Fail fail_unconfirmed(Ending ending) const;
   step::Send repeat(const WriteContext& context);
@@ -134,10 +135,10 @@ class WriteFsm {
 
   step::Send enter(Stage stage);
   [[nodiscard]] bool may_be_applied() const {
-    return unknown_outcome_ || maybe_applied_before_ || confirmation_.may_be_applied();
+    return unknown_outcome_ || maybe_applied_before_ || correction_ || confirmation_.may_be_applied();
   }
   [[nodiscard]] bool may_decide_again() const;
-  [[nodiscard]] WriteStep succeed(const WriteContext& context, Version version) const;
+  [[nodiscard]] WriteStep succeed(Version version) const;
   [[nodiscard]] step::Fail fail_condition(std::optional<Version> found) const;
 
   Request& request_;
@@ -146,10 +147,11 @@ class WriteFsm {
   bool has_place_ = false;
   bool maybe_applied_before_ = false;       // an earlier attempt may have taken effect, and no read will tell
   std::optional<Verdict> unknown_outcome_;  // the last failure of an attempt that may have been applied
-  std::unique_ptr<Repair> repair_;          // on the heap, because it is rare and every operation has this object
+  std::unique_ptr<Correction> correction_;  // on the heap, because it is rare and every operation has this object
   wire::Payload get_;                       // of the key
   std::string idempotency_key_;
   TimePoint read_at_{};                     // when the key was last seen unchanged
+  TimePoint corrects_until_{};              // after a recheck has found another entry
   TimePoint applies_until_{};               // see `may_still_apply`
   std::optional<TimePoint> delayed_since_;  // while it waits for a send interval
   // A write that checks its condition once more uses a send interval of its lane for that read. This is the end of that

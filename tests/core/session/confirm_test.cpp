@@ -499,13 +499,14 @@ TEST_CASE("An unanswered write is retried without a read if the server is truste
 
 TEST_CASE("A put of a new key that had to wait reads it again, because the server does not check absence") {
   Confirming script{{.in_flight_per_shard = 8, .spacing = 20ms}};
-  script.put(0);
   const auto second = script.put(0, {.look_first = core::Conditional::Kind::absent});
-  script.wait(15ms);
+  while (script.quiet()) script.wait(1ms);  // its random delay
+  const OnWire first_read = script.expect(a_get);
+  script.put(0);
   script.before(missing());
   script.expect(a_put);
   script.wait(5ms);
-  script.before(missing());
+  script.answer(first_read, missing());
   CHECK(script.quiet());  // it waits for the interval after the write before it
   script.wait(15ms);
   script.before(found("other", 1));

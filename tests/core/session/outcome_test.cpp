@@ -311,6 +311,7 @@ TEST_CASE("A slow read-back postpones the verdict on an unanswered write by exac
 TEST_CASE("A write that can only fail again is not advised to retry") {
   Led script{confirming(1)};
   const auto create = script.put(0, {.look_first = core::Conditional::Kind::absent});
+  script.wait(60ms);
   script.answer(script.expect(a_get), found("old"));
   CHECK(create.error().advice() == Advice::do_not_retry);
 

@@ -21,16 +21,24 @@ struct Checked : Led<> {
   explicit Checked(const ClientOptions& options = confirming(Confirm::always)) : Led(options) {}
 
   void read(Answer found) { answer(expect(a_get), std::move(found)); }
-  /// Answers the recheck that follows a write request after 75 ms, and then acknowledges the write.
+  /// Answers the recheck that follows a write request after 45 ms, too late for a correction, and then acknowledges the
+  /// write.
   void commit(const OnWire& write, Answer rechecked) {
-    wait(74ms);
+    wait(44ms);
     REQUIRE(quiet());
     wait(1ms);
-    read(std::move(rechecked));
-    wait(75ms);
+    const OnWire recheck = expect(a_get);
+    wait(85ms);
+    answer(recheck, std::move(rechecked));
+    wait(20ms);
     answer(write, write.method == a_put ? written(5) : removed(5));
   }
-  void refuse_repair() { answer(expect(a_put), status(9, "Version mismatch")); }
+  /// A put with `absent` begins after a random delay.
+  Submitted claim() {
+    Submitted claimed = put(0, {.look_first = Kind::absent});
+    while (quiet()) wait(1ms);
+    return claimed;
+  }
 };
 
 bool has_overwritten(const Submitted& write) {
@@ -45,13 +53,13 @@ Change store(const std::optional<Entry>&) { return Change::store("value"); }
 TEST_CASE("A put with absent fails with maybe_applied if either recheck finds another client's entry") {
   const int sees_other = GENERATE(0, 1, 2);
   Checked script;
-  const auto put = script.put(0, {.look_first = Kind::absent});
+  const auto put = script.put(0, {.users_idempotency = true, .look_first = Kind::absent});  // It gets no correction.
+  while (script.quiet()) script.wait(1ms);
   script.read(missing());
   const OnWire write = script.expect(a_put);
   script.read(sees_other == 1 ? found("other", 4) : missing());
   script.commit(write, sees_other == 2 ? found("other", 4) : found("value", 5));
   script.read(found("value", 5));
-  if (sees_other != 0) script.refuse_repair();
   CHECK((sees_other == 0 ? put.succeeded() : has_overwritten(put)));
   CHECK(script.counters().requests.probes.value() == 0);
 }
@@ -79,10 +87,13 @@ TEST_CASE("An update that has overwritten an unseen write in its last round fail
 }
 
 // The entry may be this client's own, which a new leader shows only after the first read.
-TEST_CASE("With several nodes a write that is stored over an unseen entry blames no other client") {
+TEST_CASE("In a cluster a write that is stored over an unseen entry blames no other client") {
   ClientOptions options = confirming(Confirm::always);
   options.nodes.push_back(address_of(1));
   Checked script{options};
+  wire::View view = view_of(0, 100, {0, 1});
+  view.nodes.push_back({"node1", address_of(1), "unknown"});
+  script.show(0, view);
   const auto update = script.update(0, store, {.max_rounds = 1});
   script.read(found("old", 3));
   script.commit(script.expect(a_put), found("earlier", 4));
@@ -141,11 +152,11 @@ TEST_CASE("What a recheck has found does not count against the next round of an 
   const auto update = script.update(0, store);
   script.read(found("old", 3));
   const OnWire write = script.expect(a_put);
-  script.wait(75ms);
+  script.wait(130ms);  // too late for a correction
   const OnWire recheck = script.expect(a_get);
   const bool is_late = GENERATE(false, true);
   if (!is_late) script.answer(recheck, found("other", 6));
-  script.wait(75ms);
+  script.wait(20ms);
   script.answer(write, written(5));
   script.read(found("other", 6));
   while (script.quiet()) script.wait(1ms);
@@ -158,7 +169,7 @@ TEST_CASE("What a recheck has found does not count against the next round of an 
 
 TEST_CASE("A write does not wait for its recheck, and cancels it when it ends") {
   Checked script;
-  const auto put = script.put(0, {.look_first = Kind::absent});
+  const auto put = script.claim();
   script.read(missing());
   const OnWire write = script.expect(a_put);
   const OnWire recheck = script.expect(a_get);

@@ -27,7 +27,7 @@ func main() {
 		counts[op.Kind+" "+op.Verdict]++
 	}
 	for key, all := range keys {
-		history := relevant(withRestores(withRepairedUpdates(all)))
+		history := relevant(withRestores(withCorrectedUpdates(all)))
 		switch explain(history) {
 		case porcupine.Illegal:
 			counts["unexplained"]++

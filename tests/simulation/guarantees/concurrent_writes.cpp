@@ -9,7 +9,7 @@ namespace norikv::simulation {
 namespace {
 
 // How long after a conditional write its key is read for the last time.
-constexpr Duration last_recheck = std::chrono::milliseconds{75};
+constexpr Duration last_recheck = std::chrono::milliseconds{45};
 
 }  // namespace
 
@@ -45,9 +45,12 @@ bool Guarantees::could_not_see(const ObservedOperation& operation, const Observe
     // The read has failed, or has come after the entry had gone. Or it is the last one, and has come before the entry.
     if (!is_heard || *read.server->served >= other.server->at || read.started >= due) has_missed = true;
   }
-  if (has_missed || may_have_restarted(operation, write)) return true;
-  // A read may have to wait for the loop, a token or a slot until the write has been answered.
-  const auto delays = [&](const auto& block) { return block.first <= due && due <= block.second; };
+  return has_missed || may_have_restarted(operation, write) || may_have_waited(due, due);
+}
+
+// Whether a request that was due in this time may have had to wait for the loop, a token or a slot.
+bool Guarantees::may_have_waited(TimePoint from, TimePoint until) const {
+  const auto delays = [&](const auto& block) { return block.first <= until && from <= block.second; };
   const ClientOptions& options = scenario_.options;
   return std::ranges::any_of(blocks_, delays) || options.tokens.source ||
          options.limits.in_flight_per_node < LimitOptions{}.in_flight_per_node;
@@ -69,6 +72,12 @@ bool Guarantees::may_have_restarted(const ObservedOperation& operation, const Ob
 // An entry that its bulk call has skipped gets the call's error, which can be about another key.
 void Guarantees::check_has_rival(const ObservedOperation& operation, const Effects& effects) const {
   if (!operation.error || operation.error->cause != ErrorCause::concurrent_write || operation.may_be_skipped) return;
+  // Until a put has been answered, a version that was outdated all along looks like one that has just changed.
+  const ObservedOperation& sender = sender_of(operation);
+  const auto is_acknowledged = [&](const ObservedRequest& each) {
+    return each.is_write() && !each.corrects && each.succeeded() && each.answered < operation.end;
+  };
+  if (sender.wanted && sender.has_begun_correction() && std::ranges::none_of(sender.requests, is_acknowledged)) return;
   if (!effects.has_rival(operation))
     fail("no-rival", operation, "its error blames a concurrent write, but no other client has written its key");
 }

@@ -24,9 +24,11 @@ void Guarantees::check_idempotency_key(const ObservedOperation& operation, const
   }
   if (key.empty()) fail("idempotency-key", operation, "it has lost its key");
   const ObservedRequest* const earlier = operation.latest_write();
-  const bool again = earlier != nullptr && earlier->value == write.value && !earlier->succeeded();
+  const bool again = earlier != nullptr && !write.corrects && earlier->value == write.value && !earlier->succeeded();
   if (again && key != earlier->idempotency_key)
     fail("idempotency-key", operation, "it is repeated after an unknown outcome, under another key");
+  if (write.corrects && key == earlier->idempotency_key)
+    fail("idempotency-key", operation, "its correction has the key of the write that it corrects");
   const bool used = std::ranges::any_of(
       operation.requests, [&](const ObservedRequest& each) { return each.succeeded() && each.idempotency_key == key; });
   if (used) fail("idempotency-key", operation, "it is sent again under a key that the server has already recorded");

@@ -87,7 +87,7 @@ void Guarantees::told(ObservedOperation& operation, std::optional<Error> error) 
   if (!operation.error) return check_result(operation);
   if (operation.role != Role::group) check_code(operation);
   check_unknown_outcome(operation);
-  check_repair_was_tried(operation);
+  check_correction_was_tried(operation);
 }
 
 void Guarantees::loop_idle() {
@@ -124,11 +124,11 @@ const ObservedOperation* Guarantees::sent(const core::Call& call, std::size_t no
     request.server->clock = [this] { return agenda_.stamp(); };
     request.if_match = content->write.if_match;
     request.ttl = content->write.ttl;
-    request.repairs = operation->stored_put() != nullptr;
-    if (request.repairs) check_repair(*operation, request);
-    if (operation->role == Role::group && request.value != operation->value && !request.repairs)
+    request.corrects = operation->recheck_that_found(request.if_match) != nullptr;
+    if (request.corrects) check_correction(*operation, request);
+    if (operation->role == Role::group && request.value != operation->value && !request.corrects)
       fail("combined", *operation, "its group sends another value than that of its last member");
-    check_retry(*operation);
+    if (!request.corrects) check_retry(*operation);
     check_idempotency_key(*operation, request);
     check_order(*operation);
   }
@@ -184,7 +184,7 @@ void Guarantees::at_end(const Effects& effects) const {
     check_confirmed(*operation);
     check_condition_held(*operation, effects);
   }
-  for (const Repaired& repaired : repaired_) check_repaired(repaired, effects);
+  for (const Corrected& corrected : corrected_) check_corrected(corrected, effects);
   check_drop_warnings();
 }
 

@@ -68,9 +68,9 @@ class Guarantees {
   /// The record in which the server notes how it handled the call; null for a probe.
   [[nodiscard]] std::shared_ptr<ServerRecord> server_record_of(core::CallId call) const;
 
-  /// From now on each repair is a sender of its own, so that a repaired write counts as two writes. Call it once, when
-  /// the run has ended.
-  void separate_repairs();
+  /// From now on a last correction is a sender of its own, so that its operation counts as two writes. Call it once,
+  /// when the run has ended.
+  void separate_corrections();
   /// Compares each result with what the servers applied.
   void at_end(const Effects& effects) const;
 
@@ -141,18 +141,20 @@ class Guarantees {
   void check_condition_held(const ObservedOperation& operation, const Effects& effects) const;
   [[nodiscard]] bool could_not_see(const ObservedOperation& operation, const ObservedRequest& write,
                                    const ObservedRequest& other) const;
+  [[nodiscard]] bool may_have_waited(TimePoint from, TimePoint until) const;
   [[nodiscard]] bool may_have_restarted(const ObservedOperation& operation, const ObservedRequest& write) const;
   void check_has_rival(const ObservedOperation& operation, const Effects& effects) const;
 
-  // repairs.cpp
-  struct Repaired {
+  // corrections.cpp
+  struct Corrected {
     ObservedOperation write;
-    ObservedOperation repair;  // It has no requests if only the function of an update has run.
-    Value base = missing;      // The value that the repair has restored or updated.
+    ObservedOperation correction;  // It has no requests if only the function of an update has run.
+    Value base = missing;          // The value that the correction has restored or updated.
   };
-  void check_repair(const ObservedOperation& operation, const ObservedRequest& repair) const;
-  void check_repair_was_tried(const ObservedOperation& operation) const;
-  void check_repaired(const Repaired& repaired, const Effects& effects) const;
+  void check_correction(const ObservedOperation& operation, const ObservedRequest& correction) const;
+  [[nodiscard]] bool has_rounds_left(const ObservedOperation& operation) const;
+  void check_correction_was_tried(const ObservedOperation& operation) const;
+  void check_corrected(const Corrected& corrected, const Effects& effects) const;
 
   // fail_fast.cpp
   void check_none_waits_for_outage() const;
@@ -182,7 +184,7 @@ class Guarantees {
   std::vector<const ObservedOperation*> pending_;
   std::vector<const ObservedOperation*> senders_;
   std::deque<Group> groups_;
-  std::deque<Repaired> repaired_;
+  std::deque<Corrected> corrected_;
   std::map<std::uint64_t, Group*> open_groups_;                    // by the hash of the key
   std::map<std::string, std::vector<ObservedOperation*>> by_key_;  // by the idempotency key that users chose
   std::map<core::CallId, OnWire> on_wire_;

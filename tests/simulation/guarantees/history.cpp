@@ -86,7 +86,7 @@ std::vector<Access> Histories::repeats_of(const ObservedOperation& operation, Ac
   return repeats;
 }
 
-// Whether another operation's repair has stored the value again before that time. It then has no time to live.
+// Whether another operation's correction has stored the value again before that time. It then has no time to live.
 bool Histories::is_restored(const ObservedOperation& operation, TimePoint before) const {
   return std::ranges::any_of(operations_, [&](const ObservedOperation* other) {
     const ObservedRequest* const write =

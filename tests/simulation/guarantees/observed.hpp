@@ -71,7 +71,7 @@ struct ObservedRequest {
   bool flag = false;                ///< A vector write changed something, or a snapshot's reply lists a replica.
   std::optional<Version> if_match;  ///< Of a write.
   std::optional<Duration> ttl;      ///< Of a write.
-  bool repairs = false;             ///< A write that follows the `stored_put` of its operation.
+  bool corrects = false;            ///< A write that is meant to replace the previous one within their commit.
 
   [[nodiscard]] bool is_write() const { return writes(method); }
   [[nodiscard]] bool succeeded() const { return ended && meaning.success(); }
@@ -96,7 +96,7 @@ struct ObservedOperation {
   std::uint32_t max_rounds = 0;  ///< Of an update.
   std::optional<Duration> ttl;   ///< The time to live, rounded as on the server.
   bool repeatable = false;       ///< It starts over after an unknown outcome.
-  bool restores = false;         ///< It stands for a repair that writes another operation's value again.
+  bool restores = false;         ///< It stands for a correction that writes another operation's value again.
   bool by_key = false;
   bool has_idempotency_key = false;
   std::string idempotency_key;  ///< Of the first request. Not used by updates, where each round has its own.
@@ -159,22 +159,18 @@ struct ObservedOperation {
     }
     return read;
   }
-  /// The first request of its repair; null if it has sent none.
-  [[nodiscard]] const ObservedRequest* first_repair() const {
-    const auto first = std::ranges::find_if(requests, &ObservedRequest::repairs);
-    return first == requests.end() ? nullptr : &*first;
+  /// If its latest request is a write: the recheck of it that has found this version, or null.
+  [[nodiscard]] const ObservedRequest* recheck_that_found(std::optional<Version> found) const {
+    if (requests.empty() || !requests.back().is_write() || !found || found == requests.back().if_match) return nullptr;
+    const auto read = std::ranges::find_if(rechecks, [&](const ObservedRequest& each) {
+      return each.sent > requests.back().sent && each.succeeded() && each.version == found;
+    });
+    return read == rechecks.end() ? nullptr : &*read;
   }
-  /// The latest read before its repair, or of all if there is none.
-  [[nodiscard]] const ObservedRequest* read_before_repair() const {
-    return read_before(first_repair() == nullptr ? UINT64_MAX : first_repair()->sent);
-  }
-  /// The conditional put whose value the read-back has found; null if there is none. Only a repair may follow it.
-  [[nodiscard]] const ObservedRequest* stored_put() const {
-    const auto put = std::find_if(requests.rbegin(), requests.rend(),
-                                  [](const auto& each) { return each.is_write() && !each.repairs; });
-    if (!has_condition() || method != wire::Method::put || put == requests.rend() || !put->succeeded()) return nullptr;
-    const ObservedRequest* const read = read_before_repair();
-    return read != nullptr && read->sent > put->answered && read->value == put->value ? &*put : nullptr;
+  /// Whether it has sent a correction, or a recheck has given it a reason to.
+  [[nodiscard]] bool has_begun_correction() const {
+    return std::ranges::any_of(requests, &ObservedRequest::corrects) ||
+           std::ranges::any_of(rechecks, [&](const auto& each) { return recheck_that_found(each.version) != nullptr; });
   }
   /// Whether a request that writes has not been answered yet.
   [[nodiscard]] bool is_writing() const { return latest_write() != nullptr && !latest_write()->ended; }

@@ -18,9 +18,9 @@ bool found_no_connection(const Error& error) {
          !error.maybe_applied && error.phase != Phase::awaiting_token;
 }
 
-// With several nodes the client does not say whose entry a conditional write has overwritten.
+// In a cluster the client does not say whose entry a conditional write has overwritten.
 bool has_met_other_write(const Error& error) {
-  return error.cause == ErrorCause::concurrent_write || error.message.contains("was stored over");
+  return error.cause == ErrorCause::concurrent_write || error.message.contains("may be stored over");
 }
 
 // Whether a write has ended because of what a read of its key has shown.
@@ -80,9 +80,10 @@ void Policy::check_end(const OperationRecord& operation) const {
   check_secrets(operation);
   check_maybe_applied(operation);
   if (operation.had_late_reply || operation.unserved_lock_reads > 0) return;
-  check_attempts(operation);
-  if (operation.has_failed_fast()) return;                                                 // a guarantee judges that
-  if (operation.stored_put() != nullptr && has_met_other_write(*operation.error)) return;  // likewise
+  // The guarantees judge the end of a correction. The write that it has corrected is not among the attempts.
+  if (operation.has_begun_correction() && has_met_other_write(*operation.error)) return;
+  if (std::ranges::none_of(operation.requests, &ObservedRequest::corrects)) check_attempts(operation);
+  if (operation.has_failed_fast()) return;  // a guarantee judges that
   check_code(operation);
   check_retried(operation);
 }

@@ -125,18 +125,20 @@ void Policy::started(const core::Call& call, OperationRecord* owner, std::size_t
   const bool is_write = writes(call.method);
   entry.operation = &operation;
   entry.attempt = operation.attempts.size();
-  if (!operation.attempts.empty() && (operation.attempts.back().is_write() != is_write || operation.has_just_read()))
+  const bool corrects = operation.requests.back().corrects;
+  if (!operation.attempts.empty() &&
+      (operation.attempts.back().is_write() != is_write || operation.has_just_read() || corrects))
     operation.step = operation.attempts.size();
   check_budget(operation, call, entry);
   check_renewed(operation, entry.token);
   if (is_write) {
-    check_settled(operation);
+    if (!corrects) check_settled(operation);
     check_not_denied(operation);
     check_known_key(operation, node, after);
   }
   if (!operation.had_late_reply) {
     check_repeat(operation, node);
-    if (!operation.has_read_lock) check_hedge(operation, node);
+    if (!operation.has_read_lock && !corrects) check_hedge(operation, node);
     check_route(operation, node, belief);
     check_hops(operation, call.method, node, belief);
   }
@@ -146,7 +148,7 @@ void Policy::started(const core::Call& call, OperationRecord* owner, std::size_t
     check_order(operation);
     check_lane(operation);
   }
-  if (is_write) check_spacing(operation);
+  if (is_write && !corrects) check_spacing(operation);
   // An operation with a leader hint follows it immediately; others wait for the search. Snapshots are exempt, because a
   // probe reads a key and would create the shard. A read-back may go to the node that acknowledged the write.
   const bool goes_back = !is_write && std::ranges::any_of(operation.attempts, [node](const AttemptRecord& each) {

@@ -5,12 +5,13 @@ import (
 	"sort"
 )
 
-// A conditional write that has overwritten another program's value repairs that, so it counts as two writes.
+// A conditional write that is about to overwrite another program's value sends a correction. If that misses the commit
+// of the first write, both are visible, so they count as two writes.
 
-// withRepairedUpdates splits an update if the value of its previous round has been seen. That is right only for a
-// repair: the previous round was stored over the value that the last one has seen, and the last one over the previous.
-// If nobody has seen it, the two writes look like one swap.
-func withRepairedUpdates(history []*record) []*record {
+// withCorrectedUpdates splits an update if the value of its previous round has been seen. That is right only for a
+// correction: the previous round was stored over the value that the last one has seen, and the last one over the
+// previous. If nobody has seen it, the two writes look like one swap.
+func withCorrectedUpdates(history []*record) []*record {
 	seen := map[string]bool{}
 	for _, op := range history {
 		// The function of a failed update can have seen the value of another one with which it was combined.
@@ -24,10 +25,10 @@ func withRepairedUpdates(history []*record) []*record {
 			split = append(split, op)
 			continue
 		}
-		first, repair := *op, *op
+		first, correction := *op, *op
 		first.Value, first.Verdict, first.Decided, first.Return = op.Previous, "ok", op.Call, op.Decided
-		repair.Seen, repair.Call = op.Previous, op.Decided
-		split = append(split, &first, &repair)
+		correction.Seen, correction.Call = op.Previous, op.Decided
+		split = append(split, &first, &correction)
 	}
 	return split
 }

@@ -1,7 +1,7 @@
 #include "flow/world.hpp"
 
-// The repair of an overwrite by updates that pass through the combiner.
-namespace norikv::flow_combined_repair_test {
+// The correction of an overwrite by updates that pass through the combiner.
+namespace norikv::flow_combined_correction_test {
 
 using namespace norikv::flow_test;
 using Values = std::vector<std::string>;
@@ -14,16 +14,19 @@ ClientOptions combining() {
   return options;
 }
 
-/// A server at which the first put overwrites another client's entry. Each put takes effect with its answer.
+/// A server that commits another client's entry just after the check of the first put. A put takes effect 150 ms later,
+/// together with those that have followed it.
 struct Overtaken : World {
   Overtaken() : World(combining()) {
     serve = [this](const Seen& seen) {
       if (seen.method == wire::Method::get) return Service{1ms, now < commit ? before : after};
-      before = sent.empty() ? test::found("other", 2) : after;
+      if (now >= commit) {
+        before = sent.empty() ? test::found("other", 2) : after;
+        commit = now + 150ms;
+      }
       sent.push_back(seen.value);
       after = test::found(seen.value, sent.size() + 2);
-      commit = now + 150ms;
-      return Service{150ms, test::written(sent.size() + 2)};
+      return Service{commit - now, test::written(sent.size() + 2)};
     };
   }
   void append(const std::string& letter, std::uint32_t max_rounds = 8) {
@@ -38,7 +41,7 @@ struct Overtaken : World {
 
 }  // namespace
 
-TEST_CASE("A single update is repaired although writes are combined, and no later one joins its repair") {
+TEST_CASE("A single update is corrected although writes are combined, and no later one joins its correction") {
   Overtaken world;
   world.append("A");
   world.run_until([&] { return !world.sent.empty(); });
@@ -47,19 +50,27 @@ TEST_CASE("A single update is repaired although writes are combined, and no late
   CHECK(world.sent == Values{"oldA", "otherA", "otherAB"});
 }
 
-TEST_CASE("Several updates that were combined are not repaired") {
+TEST_CASE("Several updates that were combined are corrected together") {
   Overtaken world;
   world.append("A");
   world.append("B");
   world.run_for(2s);
-  CHECK(world.sent == Values{"oldAB"});
+  CHECK(world.sent == Values{"oldAB", "otherAB"});
 }
 
-TEST_CASE("A combined update without a round left is not repaired") {
+TEST_CASE("A combined update without a round left is taken out of the correction of the others") {
+  Overtaken world;
+  world.append("A");
+  world.append("B", 1);
+  world.run_for(2s);
+  CHECK(world.sent == Values{"oldAB", "otherA"});
+}
+
+TEST_CASE("A combined update without a round left is not corrected") {
   Overtaken world;
   world.append("A", 1);
   world.run_for(2s);
   CHECK(world.sent == Values{"oldA"});
 }
 
-}  // namespace norikv::flow_combined_repair_test
+}  // namespace norikv::flow_combined_correction_test

@@ -1,0 +1,65 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <utility>
+
+#include <norikv/types.hpp>
+
+#include "core/server_assumptions.hpp"
+#include "wire/wire.hpp"
+
+namespace norikv::core {
+
+/// A recheck has shown that a conditional put, the *first write*, is about to overwrite another client's entry. Its
+/// correction is a second put, on the condition that the key still has that entry. It comes later in the same commit,
+/// so the first write is normally never visible.
+///
+/// The server can lose or delay either of the two. This class says what is known about the first one. Pure.
+class Correction {
+ public:
+  struct FirstWrite {
+    wire::Payload payload;
+    std::optional<Version> expected;
+    TimePoint sent{};
+  };
+  enum class Answer : std::uint8_t { acknowledged, refused, unknown };
+
+  Correction(FirstWrite first, Version other) : first_(std::move(first)), other_(other) {}
+
+  /// `arrived`: when the answer came, at the earliest.
+  void on_first_answer(Answer answer, TimePoint arrived) {
+    answer_ = answer;
+    answered_ = arrived;
+  }
+  /// `asked`: when the read-back was sent.
+  void on_read_back(const std::optional<Entry>& found, TimePoint asked, Duration round_trip, TimePoint now) {
+    is_first_over_ = answer_ && answer_ != Answer::unknown && answered_ <= asked;
+    // Nobody can have built on the first write before the commit that follows its own.
+    const bool is_prompt = now - answered_ <= server::read_back_window &&
+                           answered_ - first_.sent - round_trip <= server::slowest_prompt_answer;
+    const bool is_other = found && found->version == other_;
+    const bool is_first = found && found->value == wire::stored_by(*first_.payload).value;
+    was_first_hidden_ = is_first_over_ && (answer_ == Answer::refused || is_other || (is_prompt && !is_first));
+  }
+
+  [[nodiscard]] const FirstWrite& first() const { return first_; }
+  [[nodiscard]] Version other() const { return other_; }
+  [[nodiscard]] bool awaits_first_answer() const { return !answer_; }
+  /// Whether the first write can't be applied after the read-back.
+  [[nodiscard]] bool is_first_over() const { return is_first_over_; }
+  /// Whether it has certainly never been visible, if the read-back does not show the correction.
+  [[nodiscard]] bool was_first_hidden() const { return was_first_hidden_; }
+
+  bool restores = false;  ///< The correction writes the other value unchanged.
+
+ private:
+  FirstWrite first_;
+  Version other_;
+  std::optional<Answer> answer_;
+  TimePoint answered_{};
+  bool is_first_over_ = false;
+  bool was_first_hidden_ = false;
+};
+
+}  // namespace norikv::core
