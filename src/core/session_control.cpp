@@ -162,7 +162,7 @@ TimePoint Session::end_of_wait_for_openings() const {
   for (std::size_t node = 0; node < cluster_state().index_count(); ++node) {
     const std::optional<TimePoint> view = openings_.count(node) > 0 ? streams_.last_view(node) : std::nullopt;
     const auto is_awaited = [&](CallId id) { return calls_.at(id).node == node && !calls_.at(id).is_overtaken; };
-    if (view && std::ranges::any_of(openings_.view_of_calls(), is_awaited))
+    if (view && std::ranges::any_of(openings_.calls(), is_awaited))
       end = std::max(end, *view + 2 * env_.options.connection.silence);
   }
   return std::min(end, closing_.cancels_openings_at);

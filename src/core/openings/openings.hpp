@@ -16,7 +16,6 @@
 #include "core/ids.hpp"
 #include "core/server_assumptions.hpp"
 #include "core/shards/shard_knowledge.hpp"
-#include "util/sorted_keys.hpp"
 
 namespace norikv::core {
 
@@ -103,8 +102,7 @@ class Openings {
   [[nodiscard]] Duration time_limit() const {
     return std::max(server::longest_opening, env_.options.retry.attempt_timeout);
   }
-  [[nodiscard]] std::vector<CallId> calls() const { return util::sorted_keys(openings_); }
-  [[nodiscard]] auto view_of_calls() const { return std::views::keys(openings_); }
+  [[nodiscard]] auto calls() const { return std::views::keys(openings_); }
 
  private:
   struct Opening {
