@@ -273,14 +273,15 @@ void Session::finish(OpId id, Outcome&& outcome, TimePoint now) {
   for (TimerId* const timer : {&op.timers.deadline, &op.timers.wake, &op.timers.second}) env_.timers.cancel(*timer);
   stop_waiting(op);
   const bool writing = op.in_flight.any() && op.stage_effect() == Effect::write;
+  const CallId last_write = writing ? op.in_flight.first() : op.corrected;  // It takes over the operation's place.
   abandon_calls(op, outcome ? ErrorCode::cancelled : outcome.error().code, now);
   observer_.on_end(op, outcome, now);
-  if (op.has_place() && !writing)
+  if (op.has_place() && last_write == CallId{})
     leave_place(op.request().place(), op.write.may_still_apply(now), now);
   else if (op.writes() && !op.has_place())
     writes_.abandon(op.request().place(), id, now);
   if (op.writes()) end_rechecks(op, now);
-  if (op.corrected != CallId{}) calls_.cancel(op.corrected);
+  if (last_write != CallId{}) abandon_correction(op, last_write, now);
   if (op.request().is_recheck()) on_recheck_end(op, outcome, now);
   if (op.is_probe()) return;
 

@@ -339,6 +339,7 @@ class Session {
   void on_recheck_end(const Operation& read, const Outcome& outcome, TimePoint now);
   void start_correction(Operation& write, TimePoint now);
   void on_corrected_reply(const CallRecord& call, const Reply& reply, bool is_unknown, TimePoint now);
+  void abandon_correction(const Operation& write, CallId last_write, TimePoint now);
   void end_rechecks(Operation& write, TimePoint now);
 
   // session_cluster.cpp: topology streams and changes of the cluster

@@ -72,6 +72,16 @@ void Session::on_corrected_reply(const CallRecord& call, const Reply& reply, boo
     operations_.resume(*write);
 }
 
+/// The operation has ended. The key's next write must wait for both of its writes, of which only one can hold the
+/// place.
+void Session::abandon_correction(const Operation& write, CallId last_write, TimePoint now) {
+  if (!write.write.may_first_still_apply(now)) return;
+  if (write.corrected != CallId{}) calls_.cancel(write.corrected);
+  CallRecord& last = calls_.at(last_write);
+  last.place = write.request().place();
+  last.settles = true;
+}
+
 void Session::end_rechecks(Operation& write, TimePoint now) {
   env_.timers.cancel(write.timers.recheck);
   for (const OpId read : std::exchange(write.rechecks, {}))

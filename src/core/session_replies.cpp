@@ -53,7 +53,7 @@ void Session::handle_abandoned_reply(const CallRecord& call, Reply& reply, TimeP
                            ? verdict.applied_unknown
                            : !reply.body || !decode_success(call.method, call.shard, std::move(*reply.body));
   if (unknown && !writes_.unlimited()) calls_.settle(call.node, now + env_.options.writes.lane_settle);
-  if (call.place) leave_place(*call.place, unknown, now);
+  if (call.place) leave_place(*call.place, unknown || call.settles, now);
   if (call.corrected_by != OpId{}) on_corrected_reply(call, reply, unknown, now);
 }
 

@@ -227,14 +227,14 @@ Error Bulk::explain_stall(std::uint32_t shard, TimePoint now) const {
   std::optional<core::OpId> witness = session.oldest_operation(shard);
   const auto running = std::ranges::find_if(entries_, [](const Item& item) { return item.operation.has_value(); });
   if (!witness && running != entries_.end()) witness = session.oldest_operation(running->demand.shard);
-  if (!witness) {
-    // What has become of another key's write, or of the writes of another shard, does not explain this stall.
-    const Error& last = tally_.last_error();
-    const bool is_unrelated = last.cause == ErrorCause::concurrent_write ||
-                              (last.cause == ErrorCause::writes_dropped && last.shard.value_or(shard) != shard);
-    return tally_.listed() > 0 && !is_unrelated ? last : util::make_error(ErrorCode::deadline_exceeded, "out of time");
-  }
-  return *session.error_so_far(*witness, ErrorCode::deadline_exceeded, "out of time", now);
+  const Error plain = util::make_error(ErrorCode::deadline_exceeded, "out of time");
+  if (!witness && tally_.listed() == 0) return plain;
+  const Error seen = witness ? *session.error_so_far(*witness, plain.code, plain.message, now) : tally_.last_error();
+  // What has become of another conditional write, or of the writes of another shard, does not explain this stall.
+  const bool is_of_other_shard = !witness && seen.shard.value_or(shard) != shard;
+  const bool is_unrelated =
+      seen.cause == ErrorCause::concurrent_write || (seen.cause == ErrorCause::writes_dropped && is_of_other_shard);
+  return is_unrelated ? plain : seen;
 }
 
 void Bulk::on_stall(Stall stall, std::uint32_t shard, Error error, TimePoint now) {

@@ -51,7 +51,8 @@ struct CallRecord {
   /// Which of the client's own keys it is for. A read of the lock can stand in for an operation's read.
   enum class Own : std::uint8_t { none, lock, turn, offset };
   Own own = Own::none;
-  OpId corrected_by{};  ///< The operation that has gone on to correct this write, and still needs its answer.
+  OpId corrected_by{};   ///< The operation that has gone on to correct this write, and still needs its answer.
+  bool settles = false;  ///< Whatever its answer, another write of its operation may still be applied.
 
   /// Whether it is left running when it is abandoned. Never a write, which could then be applied much later.
   [[nodiscard]] bool runs_on() const { return opens && effect_of(method) == Effect::read; }

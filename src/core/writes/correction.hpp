@@ -27,10 +27,11 @@ class Correction {
 
   Correction(FirstWrite first, Version other) : first_(std::move(first)), other_(other) {}
 
-  /// `arrived`: when the answer came, at the earliest.
-  void on_first_answer(Answer answer, TimePoint arrived) {
+  /// `arrived`: when the answer came, at the earliest. `settled`: until when an unknown outcome can still change.
+  void on_first_answer(Answer answer, TimePoint arrived, TimePoint settled) {
     answer_ = answer;
     answered_ = arrived;
+    settled_ = settled;
   }
   /// `asked`: when the read-back was sent.
   void on_read_back(const std::optional<Entry>& found, TimePoint asked, Duration round_trip, TimePoint now) {
@@ -46,6 +47,10 @@ class Correction {
   [[nodiscard]] const FirstWrite& first() const { return first_; }
   [[nodiscard]] Version other() const { return other_; }
   [[nodiscard]] bool awaits_first_answer() const { return !answer_; }
+  [[nodiscard]] bool was_first_refused() const { return answer_ == Answer::refused; }
+  [[nodiscard]] bool may_first_still_apply(TimePoint now) const {
+    return !answer_ || (answer_ == Answer::unknown && now < settled_);
+  }
   /// Whether the first write can't be applied after the read-back.
   [[nodiscard]] bool is_first_over() const { return is_first_over_; }
   /// Whether it has certainly never been visible, if the read-back does not show the correction.
@@ -58,6 +63,7 @@ class Correction {
   Version other_;
   std::optional<Answer> answer_;
   TimePoint answered_{};
+  TimePoint settled_{};
   bool is_first_over_ = false;
   bool was_first_hidden_ = false;
 };

@@ -202,7 +202,7 @@ WriteStep WriteFsm::follow(const WriteContext& context, const Conclusion& conclu
       context.env.counters.writes.overwrites_detected.add();
       return fail_unconfirmed(Ending::overwrote);
     case Kind::conflict:
-      return on_conflict(context);
+      return on_conflict(context, confirmation_.found());
     case Kind::unknown:
     case Kind::new_leader:
       break;
@@ -213,9 +213,9 @@ WriteStep WriteFsm::follow(const WriteContext& context, const Conclusion& conclu
                                              : fail_unconfirmed(Ending::not_visible);
 }
 
-WriteStep WriteFsm::on_conflict(const WriteContext& context) {
+WriteStep WriteFsm::on_conflict(const WriteContext& context, std::optional<Version> found) {
   context.pipeline.on_conflict(request_.place(), context.now);
-  if (!may_decide_again()) return fail_condition(confirmation_.found());
+  if (!may_decide_again()) return fail_condition(found);
   request_.conditional->decided = false;
   return start(context);
 }
@@ -287,8 +287,8 @@ step::Send WriteFsm::restore(const Entry& other, std::string_view idempotency_ke
 }
 
 bool WriteFsm::on_first_answer(const WriteContext& context, const CallRecord& call, Correction::Answer answer) {
-  correction_->on_first_answer(answer, context.confirmer.earliest_arrival(call, context.now));
-  if (answer == Correction::Answer::unknown) applies_until_ = context.now + context.env.options.writes.lane_settle;
+  correction_->on_first_answer(answer, context.confirmer.earliest_arrival(call, context.now),
+                               context.now + context.env.options.writes.lane_settle);
   return stage_ == Stage::read_back;
 }
 
@@ -303,8 +303,13 @@ WriteStep WriteFsm::end_correction(const WriteContext& context, const Conclusion
   if (!is_stored && !(is_unstored && correction_->was_first_hidden())) return failure;
   context.env.counters.writes.overwrites_repaired.add();
   if (is_stored) return correction_->restores ? step::Fail{failure.why, Ending::restored} : succeed(conclusion.version);
+  return withdraw_correction(context, confirmation_.found());
+}
+
+/// Neither write has had an effect.
+WriteStep WriteFsm::withdraw_correction(const WriteContext& context, std::optional<Version> found) {
   request_.expected = std::exchange(correction_, nullptr)->first().expected;
-  return on_conflict(context);
+  return on_conflict(context, found);
 }
 
 std::optional<step::Fail> WriteFsm::failure_without_correction() const {
@@ -378,6 +383,8 @@ Decision WriteFsm::on_unknown_outcome(const WriteContext& context, const Verdict
 
 /// A write whose node stays down usually does not get here: it waits for a leader until its deadline.
 WriteStep WriteFsm::on_no_retry(const WriteContext& context, const Verdict& verdict) {
+  if (correction_ && correction_->was_first_refused() && stage_ == Stage::request && !unknown_outcome_)
+    return withdraw_correction(context, correction_->other());
   if (verdict.mismatch && request_.requires_absence()) return fail_condition(verdict.mismatch->actual);
   if (!confirms()) return step::Fail{verdict};
   const bool acknowledged = confirmation_.acknowledged().has_value();

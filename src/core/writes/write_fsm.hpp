@@ -111,8 +111,10 @@ class WriteFsm {
   /// Overrides the payload's idempotency key, unless empty.
   [[nodiscard]] const std::string& idempotency_key() const { return idempotency_key_; }
   /// Whether the server may yet apply an attempt that has failed.
-  [[nodiscard]] bool may_still_apply(TimePoint now) const {
-    return now < applies_until_ || (correction_ && correction_->awaits_first_answer());
+  [[nodiscard]] bool may_still_apply(TimePoint now) const { return now < applies_until_ || may_first_still_apply(now); }
+  /// The same for the first write of a correction.
+  [[nodiscard]] bool may_first_still_apply(TimePoint now) const {
+    return correction_ && correction_->may_first_still_apply(now);
   }
   /// What is known about the write for its error, however it ends.
   [[nodiscard]] WriteSummary summary() const;
@@ -125,7 +127,8 @@ class WriteFsm {
   [[nodiscard]] bool may_correct(const WriteContext& context) const;
   [[nodiscard]] step::Send restore(const Entry& other, std::string_view idempotency_key);
   [[nodiscard]] WriteStep end_correction(const WriteContext& context, const Conclusion& conclusion);
-  [[nodiscard]] WriteStep on_conflict(const WriteContext& context);
+  [[nodiscard]] WriteStep withdraw_correction(const WriteContext& context, std::optional<Version> found);
+  [[nodiscard]] WriteStep on_conflict(const WriteContext& context, std::optional<Version> found);
   [[nodiscard]] WriteStep follow(const WriteContext& context, const Conclusion& conclusion);
   [[nodiscard]] step::Fail fail_unconfirmed(Ending ending) const;
   step::Send repeat(const WriteContext& context);

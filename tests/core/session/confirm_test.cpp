@@ -518,7 +518,7 @@ TEST_CASE("Puts that want new keys do not wait for each other again and again: e
   Confirming script{{.in_flight_per_shard = 8, .spacing = 20ms}};
   for (int i = 0; i < 8; ++i) script.put(0, {.look_first = core::Conditional::Kind::absent});
   int puts = 0;
-  for (int i = 0; i < 400; ++i) {
+  for (int i = 0; i < 1000; ++i) {
     for (const OnWire& request : script.unanswered()) {
       if (request.method == a_put) {
         ++puts;

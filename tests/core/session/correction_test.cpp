@@ -154,6 +154,50 @@ TEST_CASE("The key is read back only after both writes have been answered") {
   CHECK((is_known ? update.succeeded() : is_uncorrected(update)));
 }
 
+TEST_CASE("The key's next write waits while a first write with an unknown outcome may still be applied") {
+  Race script;
+  const auto update = script.start_update();
+  script.recheck();
+  const OnWire correction = script.expect_correction("other+");
+  script.put(0, {.expected = Version{0, 6}});
+  script.await_commit();
+  script.answer(script.first, lost());
+  script.answer(correction, written(6));
+  script.read(found("other+", 6));
+  CHECK(is_uncorrected(update));
+  script.wait(WriteOptions{}.lane_settle - 1ms);
+  CHECK(script.quiet());
+  script.wait(1ms);
+  CHECK_FALSE(script.quiet());
+}
+
+TEST_CASE("The key's next write waits for both writes of an operation that has ended during its correction") {
+  Race script;
+  const auto update = script.start_update();
+  script.recheck();
+  const OnWire correction = script.expect_correction("other+");
+  script.put(0, {.expected = Version{0, 6}});
+  script.cancel(update);
+  script.answer(script.first, status(1));
+  script.answer(correction, written(6));
+  script.wait(WriteOptions{}.lane_settle - 1ms);
+  CHECK(script.quiet());
+  script.wait(1ms);
+  CHECK_FALSE(script.quiet());
+}
+
+TEST_CASE("A put whose first write and correction are both refused has had no effect") {
+  Race script;
+  const auto put = script.put(0, {.expected = Version{0, 3}});
+  script.recheck();
+  const OnWire correction = script.expect_correction("other");
+  script.answer(script.first, status(9, "Version mismatch"));
+  script.answer(correction, status(9, "Version mismatch"));
+  REQUIRE(put.failed_with(ErrorCode::precondition_failed));
+  CHECK_FALSE(put.error().maybe_applied);
+  CHECK(put.error().mismatch->expected == Version{0, 3});
+}
+
 TEST_CASE("If the first write may have been visible, a correction that fails is followed by no further round") {
   Race script;
   const auto update = script.start_update({.idempotent = true});

@@ -77,7 +77,12 @@ void Guarantees::check_has_rival(const ObservedOperation& operation, const Effec
   const auto is_acknowledged = [&](const ObservedRequest& each) {
     return each.is_write() && !each.corrects && each.succeeded() && each.answered < operation.end;
   };
-  if (sender.wanted && sender.has_begun_correction() && std::ranges::none_of(sender.requests, is_acknowledged)) return;
+  const auto shows_change = [&](const ObservedRequest& read) {
+    return read.succeeded() && read.version != sender.wanted;
+  };
+  if (sender.wanted && std::ranges::any_of(sender.rechecks, shows_change) &&
+      std::ranges::none_of(sender.requests, is_acknowledged))
+    return;
   if (!effects.has_rival(operation))
     fail("no-rival", operation, "its error blames a concurrent write, but no other client has written its key");
 }
