@@ -72,7 +72,7 @@ void Host::on_view(core::WatchId id, wire::View view) {
     }
     if (find_node(*before, streams_.at(id)) == nullptr) return;  // it was removed meanwhile
     policy_.stream_speaks(id);
-    if (outages_.contains(streams_.at(id))) return;  // its views are ignored
+    if (outages_.contains(streams_.at(id))) return policy_.view_ignored(streams_.at(id));
     policy_.view_shown(streams_.at(id), !std::exchange(spoken_[id], true), view, *before, *session_.cluster());
   });
 }
@@ -83,7 +83,7 @@ void Host::on_stream_end(core::StreamEnd end) {
     // The status of a cancelled stream is ignored.
     if (judges_policy_ && end.status == 16 && replaced_.count(end.id) == 0) policy_.stream_refused(end.id);
     if (!spoken_[end.id] && replaced_.count(end.id) == 0) policy_.stream_ends_without_view(end);
-    if (spoken_[end.id] && replaced_.count(end.id) == 0) policy_.stream_lost(streams_.at(end.id));
+    if (streams_with_view_.contains(end.id) && replaced_.count(end.id) == 0) policy_.stream_lost(streams_.at(end.id));
     session_.on_stream_end(end, agenda_.now());
   });
 }

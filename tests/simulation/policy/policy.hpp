@@ -48,6 +48,8 @@ class Policy {
   void given_up(core::CallId call);
   /// Before the client's timers run. `state`: as for `started`.
   void timers_run(const core::ClusterState& state);
+  /// A view has come during an outage. The client ignores its content, but knows that a restart would end its stream.
+  void view_ignored(std::size_t node) { open_[node].streams = true; }
   /// A stream that has had views has ended.
   void stream_lost(std::size_t node);
   /// Checks the client's cluster view before and after an input. A known leader ends the search for it, and a leader
