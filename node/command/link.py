@@ -10,6 +10,7 @@ Writes PROGRAM, and PROGRAM.LICENSES with the notices of all that is linked in.
 
 from __future__ import annotations
 
+import shlex
 import subprocess
 import sys
 from pathlib import Path
@@ -39,7 +40,9 @@ def link(build: Path, libraries: Path, program: Path) -> set[Path]:
     objects = [name for name in output("ninja", "-t", "inputs", "src/cli/norikv", cwd=build).split() if name.endswith(".o")]
     flags = output("pkg-config", "--static", "--libs", *MODULES).split()
     archives = sorted({archive_of(flag) for flag in flags if flag.startswith("-l") and flag not in RUNTIME})
-    read = output("c++", "-s", "-pthread", "-Wl,--gc-sections,--as-needed,--trace", "-static-libstdc++", "-o", program, *objects,
+    ordinary = shlex.split(output("ninja", "-t", "commands", "-s", "src/cli/norikv", cwd=build))
+    compiler = ordinary[:ordinary.index("-o")]  # The system's c++ may be older than that of the build.
+    read = output(*compiler, "-s", "-pthread", "-Wl,--gc-sections,--as-needed,--trace", "-static-libstdc++", "-o", program, *objects,
                   "-Wl,--start-group", libraries / "lib" / "libfmt.a", *(f"-l:{name}" for name in archives), "-Wl,--end-group",
                   cwd=build)
     return {Path(name).resolve() for name in read.splitlines() if Path(name).name in archives}
