@@ -6,12 +6,15 @@
 #include <functional>
 #include <initializer_list>
 #include <iterator>
+#include <memory>
 #include <optional>
+#include <ranges>
 #include <string>
 #include <type_traits>
 #include <utility>
 #include <vector>
 
+#include <norikv/detail/ranges.hpp>
 #include <norikv/error.hpp>
 #include <norikv/scope.hpp>
 #include <norikv/types.hpp>
@@ -28,7 +31,7 @@ using KeyValue = std::pair<std::string, std::string>;
 template <class T>
 using Supply = UniqueFunction<void(Result<std::vector<T>>)>;
 
-/// The entries of a bulk call: a container, or a function that is asked for more as the call proceeds, a few thousand
+/// The entries of a bulk call: a range, or a function that is asked for more as the call proceeds, a few thousand
 /// entries or a few megabytes ahead. The function is called and destroyed on the loop's thread, like a callback.
 template <class T>
 class Source {
@@ -37,11 +40,17 @@ class Source {
   Source(std::vector<T> entries) noexcept : entries_(std::move(entries)) {}
   Source(std::initializer_list<T> entries) : entries_(entries) {}
 
-  /// Copies any other container, such as a map.
-  template <class Container>
-  requires std::constructible_from<T, decltype(*std::begin(std::declval<const Container&>()))> Source(
-      const Container& container) {
-    for (const auto& entry : container) entries_.emplace_back(entry);
+  /// Any other range, such as a map or a view, is copied here. The exception is a single-pass range that is moved in
+  /// and can't be read as a constant, such as a `std::generator`. That is read like the function `next` below, so it
+  /// must not block or throw, and what it refers to must live until the call has ended.
+  template <class Range>
+  requires std::constructible_from<T, detail::ranges::Element<Range>> Source(Range&& range) {
+    if constexpr (!std::is_reference_v<Range> && std::ranges::input_range<Range> &&
+                  !std::ranges::forward_range<Range> && !std::ranges::range<const Range>) {
+      next_ = Reader<Range>{std::make_unique<Range>(std::forward<Range>(range))};
+    } else {
+      for (auto&& entry : range) entries_.emplace_back(std::forward<decltype(entry)>(entry));
+    }
   }
 
   /// `next()` returns one entry, or `std::nullopt` after the last. It may compute, but must not block. If it returns a
@@ -61,6 +70,22 @@ class Source {
 
  private:
   friend class detail::ClientCore;
+
+  template <class Range>
+  struct Reader {
+    Result<std::optional<T>> operator()() {
+      if (position) {
+        ++*position;
+      } else {
+        position.emplace(std::ranges::begin(*range));
+      }
+      if (*position == std::ranges::end(*range)) return std::optional<T>();
+      return std::optional<T>(std::in_place, **position);
+    }
+    std::unique_ptr<Range> range;  // It must not move, because its iterator may point to it.
+    std::optional<std::ranges::iterator_t<Range>> position{};
+  };
+
   std::vector<T> entries_;
   UniqueFunction<Result<std::optional<T>>()> next_;
   UniqueFunction<void(Supply<T>)> ask_;
@@ -139,17 +164,16 @@ std::remove_cvref_t<Parameter> parameter_of(R (Class::*)(Parameter));
 template <class R, class Class, class Parameter>
 std::remove_cvref_t<Parameter> parameter_of(R (Class::*)(Parameter) const);
 
-/// Looks only at the declaration, because a trial call would instantiate a generic callback with another type.
+/// Whether the parameter is a wrapper of `T`, such as an optional or any kind of expected. It looks only at the
+/// declaration, because a trial call would instantiate a generic callback with another type.
 template <class F, class T>
-concept has_parameter_of_type = std::same_as<decltype(detail::parameter_of(std::declval<F>())), T> ||
-    std::same_as<decltype(detail::parameter_of(&F::operator())), T>;
+concept takes_wrapped = std::same_as<typename decltype(detail::parameter_of(std::declval<F>()))::value_type, T> ||
+    std::same_as<typename decltype(detail::parameter_of(&F::operator()))::value_type, T>;
 
 template <class F>
-inline constexpr bool hides_failures<void(BulkResult), F> = has_parameter_of_type<F, std::optional<BulkResult>>;
+inline constexpr bool hides_failures<void(BulkResult), F> = takes_wrapped<F, BulkResult>;
 template <class F, class T>
-inline constexpr bool hides_failures<void(std::vector<Result<T>>), F> =
-    has_parameter_of_type<F, Result<std::vector<Result<T>>>> ||
-    has_parameter_of_type<F, std::optional<std::vector<Result<T>>>>;
+inline constexpr bool hides_failures<void(std::vector<Result<T>>), F> = takes_wrapped<F, std::vector<Result<T>>>;
 
 [[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const BulkProgress& progress);
 [[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const BulkResult& result);
@@ -167,4 +191,8 @@ class tl::expected<norikv::BulkResult, E> {
                 "Result<BulkResult>, like any expected<BulkResult, E>, would be a success even if every entry has "
                 "failed: use BulkResult itself, and BulkResult{.stopped = error} for an earlier error");
 };
+#ifdef __cpp_lib_expected
+template <class E>
+class std::expected<norikv::BulkResult, E> : tl::expected<norikv::BulkResult, E> {};
+#endif
 /// @endcond

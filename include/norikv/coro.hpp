@@ -155,6 +155,14 @@ template <class Outcome, class Submit>
   return when_room(client, operations, {});
 }
 
+/// See `Client::sleep`. A loop that waits with it must end at an error, because a closed client does not wait.
+[[nodiscard]] inline auto sleep(Client& client, Duration duration, detail::Given<ScopeOptions> options = {}) {
+  return detail::operation<Result<void>>(
+      [&client, duration, options = ScopeOptions(std::move(options))](auto callback) mutable {
+        return client.sleep(duration, std::move(options), std::move(callback));
+      });
+}
+
 /// Succeeds unless its scope ends.
 [[nodiscard]] inline auto drain(Client& client, detail::Given<ScopeOptions> options) {
   return detail::operation<Result<void>>([&client, options = ScopeOptions(std::move(options))](auto callback) mutable {
@@ -166,10 +174,11 @@ template <class Outcome, class Submit>
 
 /// Always succeeds. The resumed coroutine may destroy the client, like a close callback.
 [[nodiscard]] inline auto close(Client& client, CloseOptions options = {}) {
-  return detail::operation<Result<void>>([&client, options](auto callback) {
+  auto submit = [&client, options](auto callback) {
     client.close(options, [callback = std::move(callback)]() mutable { callback({}); });
     return Operation{};
-  });
+  };
+  return detail::operation<Result<void>>(detail::Infallible<decltype(submit)>{submit});
 }
 
 // --- `Client::vectors()` ---

@@ -120,9 +120,9 @@ template <class T>
 class PromiseOf : public Promise {
  public:
   [[nodiscard]] Task<T> get_return_object() noexcept;
-  template <class U = T>
-  requires std::is_constructible_v<T, U>
-  void return_value(U&& value) { value_.emplace(std::forward<U>(value)); }
+  // These are no templates, so that `co_return` converts as `return` does.
+  void return_value(T&& value) { value_.emplace(std::move(value)); }
+  void return_value(const T& value) { value_.emplace(value); }
   [[nodiscard]] T result() {
     rethrow();
     return std::move(*value_);
@@ -200,7 +200,7 @@ class [[nodiscard]] Task {
     }
     [[nodiscard]] bool await_ready() const noexcept { return task.promise().ended(); }
     bool await_suspend(std::coroutine_handle<> awaiter) const { return task.promise().await(task, awaiter, awaited); }
-    T await_resume() const {
+    [[nodiscard]] T await_resume() const {
       unlink();  // whoever receives the result may destroy the task, also on another thread
       return task.promise().result();
     }

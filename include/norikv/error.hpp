@@ -5,7 +5,12 @@
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <utility>
 #include <vector>
+#include <version>
+#ifdef __cpp_lib_expected
+#include <expected>
+#endif
 
 #include <tl/expected.hpp>
 
@@ -144,6 +149,30 @@ struct Error {
 /// A value or an `Error`. The alias is part of the ABI: it stays `tl::expected` whatever the C++ standard.
 template <class T>
 using Result = tl::expected<T, Error>;
+
+#ifdef __cpp_lib_expected
+/// The same value or error as a `std::expected`. It needs C++23.
+template <class T>
+[[nodiscard]] std::expected<T, Error> to_std(tl::expected<T, Error> result) {
+  if (!result) return std::expected<T, Error>(std::unexpect, std::move(result.error()));
+  if constexpr (std::is_void_v<T>) {
+    return {};
+  } else {
+    return std::expected<T, Error>(std::in_place, std::move(*result));
+  }
+}
+
+/// The reverse of `to_std`.
+template <class T>
+[[nodiscard]] Result<T> from_std(std::expected<T, Error> result) {
+  if (!result) return Result<T>(tl::unexpect, std::move(result.error()));
+  if constexpr (std::is_void_v<T>) {
+    return {};
+  } else {
+    return Result<T>(tl::in_place, std::move(*result));
+  }
+}
+#endif
 
 namespace detail {
 [[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const Error& error);

@@ -5,7 +5,7 @@
 /// precedence. No other header includes this one.
 #include <norikv/detail/printable.hpp>
 
-#include <optional>
+#include <concepts>
 #include <string>
 #include <string_view>
 #include <version>
@@ -19,23 +19,12 @@
 #include <fmt/format.h>
 #endif
 
-namespace norikv::detail {
-
-template <class T>
-inline constexpr bool is_optional = false;
-template <class T>
-inline constexpr bool is_optional<std::optional<T>> = true;
-
-/// Newer versions of fmt and of the standard library have formatters for `std::optional`.
-template <class T>
-concept has_formatter = printable<T> && !is_optional<T>;
-
-}  // namespace norikv::detail
-
 /// \cond
+// Only constraints narrow these, so that any formatter for `std::optional`, such as that of fmt/std.h, takes
+// precedence.
 #ifdef NORIKV_HAS_STD_FORMAT
-template <norikv::detail::has_formatter T>
-struct std::formatter<T, char> : std::formatter<std::string_view, char> {
+template <norikv::detail::printable T, std::same_as<char> Char>
+struct std::formatter<T, Char> : std::formatter<std::string_view, char> {
   template <class Context>
   auto format(const T& value, Context& context) const {
     return std::formatter<std::string_view, char>::format(norikv::detail::Printable{value}.text, context);
@@ -44,8 +33,8 @@ struct std::formatter<T, char> : std::formatter<std::string_view, char> {
 #endif
 
 #ifdef FMT_VERSION
-template <norikv::detail::has_formatter T>
-struct fmt::formatter<T, char, void> : fmt::formatter<fmt::string_view, char> {
+template <norikv::detail::printable T, std::same_as<char> Char, class Enable>
+struct fmt::formatter<T, Char, Enable> : fmt::formatter<fmt::string_view, char> {
   template <class Context>
   auto format(const T& value, Context& context) const {
     return fmt::formatter<fmt::string_view, char>::format(norikv::detail::Printable{value}.text, context);

@@ -4,9 +4,11 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <tuple>
 #include <type_traits>
 #include <utility>
 
+#include <norikv/detail/combine_latest.hpp>
 #include <norikv/detail/operators.hpp>
 #include <norikv/detail/subscriber.hpp>
 #include <norikv/scope.hpp>
@@ -123,6 +125,9 @@ class Observable {
   template <class Other>
   friend class Observable;
   friend class detail::SlotOwner;
+  template <class First, class... Others>
+  friend Observable<std::tuple<First, Others...>> combine_latest(const Observable<First>& first,
+                                                                 const Observable<Others>&... others);
 
   template <class Function>
   using ResultOf = typename detail::operators::ResultFor<Function, Event>::Type;
@@ -154,9 +159,42 @@ class Observable {
             }};
   }
 
+  /// Subscribes as a further source of the subscription of `parent`.
+  void connect_beside(detail::Slot& parent, detail::Subscriber<Event> next) const {
+    if (owner_ == nullptr) return next.on_end();
+    detail::Slot& slot = detail::make_child_slot(parent, owner_);
+    (*connect_)(slot, detail::operators::guard<Event>(slot, std::move(next)));
+  }
+
+  template <class... Others, std::size_t... Indexes>
+  [[nodiscard]] Observable<std::tuple<Event, Others...>> combined(std::index_sequence<Indexes...> /*of_others*/,
+                                                                  const Observable<Others>&... others) const {
+    using Latest = detail::operators::Latest<Event, Others...>;
+    using Combined = std::tuple<Event, Others...>;
+    return with<Combined>([others...](detail::Slot& slot, detail::Subscriber<Combined> next) {
+      const auto latest = std::make_shared<Latest>(slot, std::move(next));
+      (others.connect_beside(slot, Latest::template input<Indexes + 1>(latest)), ...);
+      return Latest::template input<0>(latest);
+    });
+  }
+
   std::shared_ptr<detail::SlotOwner> owner_;  // null if this, its client or its subject was moved from
   std::shared_ptr<const Connect> connect_;
 };
+
+/// A tuple of the latest event of each source, whenever one of them has a new event and all have had one. The events
+/// are copied like a key of `distinct_until_changed`. [any thread]
+///
+/// The sources may belong to different clients and subjects of one loop. With different loops, `subscribe` terminates
+/// the process. The result belongs to the client or subject of `first`, and ends with that, or when all sources have
+/// ended.
+template <class First, class... Others>
+[[nodiscard]] Observable<std::tuple<First, Others...>> combine_latest(const Observable<First>& first,
+                                                                      const Observable<Others>&... others) {
+  static_assert((std::is_copy_constructible_v<First> && ... && std::is_copy_constructible_v<Others>),
+                "combine_latest needs events that can be copied");
+  return first.combined(std::index_sequence_for<Others...>{}, others...);
+}
 
 namespace detail {
 

@@ -39,6 +39,7 @@ struct Version {
 struct Entry {
   std::string value;
   Version version;
+  friend bool operator==(const Entry&, const Entry&) = default;
 };
 
 /// A put that took effect.

@@ -39,6 +39,8 @@ struct Updated {
   std::optional<Version> version;
   bool stored = false;       ///< Whether anything was written.
   std::uint32_t rounds = 0;  ///< How often the update function ran.
+  /// The value that the function's last round has stored or kept; none if the key is missing and stays so.
+  std::optional<std::string> value{};
 };
 
 /// Receives the current entry (`std::nullopt` if the key is missing) and returns the change to make. Called on the

@@ -23,6 +23,18 @@ void ClientCore::wait_ready(ReadyOptions options, ReadyCallback callback) {
   });
 }
 
+std::uint64_t ClientCore::sleep(Duration duration, ScopeRef scope, ReadyCallback callback) {
+  ScopeMember* const member = tie_to(scope, callback);
+  const std::uint64_t id = next_operation_.fetch_add(1, std::memory_order_relaxed);
+  const TimePoint until = now() + std::clamp(duration, Duration{0}, max_duration);
+  enter([this, id, member, until, callback = std::move(callback)](Context context) mutable {
+    if (context == Context::after_close) return fail(callback, closed_error());
+    session_.sleep(core::OpId{id}, until, std::move(callback));
+    if (!join(member, {Tied::Kind::operation, id})) session_.cancel(core::OpId{id}, now());
+  });
+  return id;
+}
+
 void ClientCore::ask_fail_fast(UniqueFunction<void(Result<void>, Duration)> callback) {
   enter([this, callback = std::move(callback)](Context context) mutable {
     if (context == Context::after_close) return callback(tl::make_unexpected(closed_error()), Duration{0});

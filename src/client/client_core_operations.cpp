@@ -91,14 +91,21 @@ std::uint64_t ClientCore::update(std::string_view key, const UpdateOptions& opti
                                  UpdateCallback callback) {
   client::Draft draft = drafts().update(key, options, function);
   // The callback keeps the function too, so that it is destroyed on the loop's thread even if the request is refused.
-  auto kept = std::make_shared<UpdateFunction>(std::move(function));
+  struct Kept {
+    UpdateFunction function;
+    std::optional<std::string> value{};  // after the latest round
+  };
+  auto kept = std::make_shared<Kept>(std::move(function));
   draft.request.conditional->update = [kept, scope = options.scope.state_](const std::optional<Entry>& found) {
     const auto over = [&] { return scope != nullptr && scope->ended(); };
     if (over()) return Change::keep();
-    Change change = (*kept)(found);
+    Change change = kept->function(found);
+    kept->value = change.value();
+    if (found && !change.value()) kept->value = found->value;
     return over() ? Change::keep() : change;  // the function may have ended the scope
   };
   callback = [kept = std::move(kept), callback = std::move(callback)](Result<Updated> updated) mutable {
+    if (updated) updated->value = std::move(kept->value);
     if (callback) callback(std::move(updated));
   };
   return submit(std::move(draft), std::move(callback));

@@ -49,6 +49,7 @@ class ScopeMember {
   ScopeMember& operator=(const ScopeMember&) = delete;
   ~ScopeMember();
 
+  [[nodiscard]] const std::shared_ptr<ScopeState>& scope() const noexcept { return scope_; }
   [[nodiscard]] bool scope_ended() const noexcept;
   /// Joins the list, so that ending the scope cancels `tied`. Returns false if the scope has already ended.
   [[nodiscard]] bool join(std::weak_ptr<ScopeObserver> observer, const ScopeObserver* identity, Tied tied);

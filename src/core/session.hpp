@@ -33,6 +33,7 @@
 #include "core/routing/calls.hpp"
 #include "core/routing/leader_search.hpp"
 #include "core/routing/router.hpp"
+#include "core/sleeps.hpp"
 #include "core/token_cache.hpp"
 #include "core/writes/write_pipeline.hpp"
 
@@ -65,6 +66,8 @@ class Session {
   /// Returns an id for `cancel_wait`.
   std::uint64_t wait_ready(Need need, TimePoint deadline, ReadyCallback callback, TimePoint now);
   void cancel_wait(std::uint64_t id) { readiness_.cancel(id); }
+  /// `cancel` ends it early.
+  void sleep(OpId id, TimePoint until, ReadyCallback callback);
   /// Replaces the configured nodes. Requires at least one address, all well-formed.
   void set_nodes(const std::vector<std::string>& addresses, TimePoint now);
   /// See `ShardKnowledge::start_counting`.
@@ -415,6 +418,7 @@ class Session {
   Confirmer confirmer_;
   LeaderSearch search_;
   Readiness readiness_;
+  Sleeps sleeps_{env_};
   RetryBudget budget_;
   Closing closing_;
   TimerId own_requests_timer_;

@@ -38,6 +38,7 @@ void Session::start(TimePoint now) {
 }
 
 void Session::cancel(OpId id, TimePoint now) {
+  sleeps_.fail(id, ErrorCode::cancelled, "cancelled");
   fail(id, ErrorCode::cancelled, "cancelled", now);
   run(now);
 }
@@ -56,6 +57,11 @@ std::uint64_t Session::wait_ready(Need need, TimePoint deadline, ReadyCallback c
   if (closing_.begun) readiness_.fail(id, ErrorCode::closed, "the client is closed");
   update_readiness(now);
   return id;
+}
+
+void Session::sleep(OpId id, TimePoint until, ReadyCallback callback) {
+  sleeps_.start(id, until, std::move(callback));
+  if (closing_.begun) sleeps_.fail(id, ErrorCode::closed, "the client is closed");
 }
 
 void Session::advance_to(TimePoint now) {
@@ -113,6 +119,8 @@ void Session::on_timer(const TimerToken& token, TimePoint now) {
     case TimerKind::doubt:
       outages_.on_doubt_timer(now);
       return fail_unsent_operations(now);
+    case TimerKind::sleep:
+      return sleeps_.succeed(OpId{token.subject});
     case TimerKind::ready_deadline:
       return on_ready_deadline(token.subject);
     case TimerKind::token:
@@ -127,6 +135,7 @@ void Session::on_timer(const TimerToken& token, TimePoint now) {
 void Session::close(Duration grace, TimePoint now, LateOpenings late_openings) {
   const TimePoint ends = now + grace;
   if (!std::exchange(closing_.begun, true)) readiness_.fail_all(ErrorCode::closed, "the client was closed");
+  sleeps_.fail_all(ErrorCode::closed, "the client was closed");
   if (late_openings == LateOpenings::cancel)
     closing_.cancels_openings_at = std::min(closing_.cancels_openings_at, ends);
   if (ends < closing_.grace_ends) {
@@ -202,7 +211,8 @@ bool Session::lacks_lock() const {
 }
 
 bool Session::busy() const {
-  if (!operations_.has_only_background_reads() || !readiness_.empty() || !env_.out.deliveries.empty()) return true;
+  if (!operations_.has_only_background_reads() || !env_.out.deliveries.empty()) return true;
+  if (!readiness_.empty() || !sleeps_.empty()) return true;
   return !closing_.has_ended_own_work && (awaits_openings_ || locks_.is_finishing() || offsets_.is_busy());
 }
 

@@ -30,6 +30,7 @@ enum class TimerKind : std::uint8_t {
   reconnect,  // of a node that has an outage
   doubt,      // checks for how long operations have waited for outages in doubt
   ready_deadline,
+  sleep,
   close_grace,
   token
 };

@@ -251,6 +251,37 @@ class Headers(unittest.TestCase):
         errors = re.findall(r"error: .*", compile_alone("c++", start + "\n".join(wrong + right) + "}", "-Wno-error").stderr)
         self.assertEqual(["take BulkResult" in error for error in errors], [True] * len(wrong), errors)
 
+    def test_std_expected_of_bulk_calls(self) -> None:
+        """std::expected can't hide the failures of a bulk call either"""
+        start = "#include <norikv/blocking.hpp>\nusing namespace norikv; using Found = std::vector<Result<std::optional<Entry>>>;\n"
+        for wrong, remedy in [
+                ("void f(Client& c) { c.put_many({}, [](std::expected<BulkResult, Error>) {}); }", "use BulkResult itself"),
+                ("std::expected<BulkResult, int> f(blocking::Client& c) { return c.put_many({}); }", "use BulkResult itself"),
+                ("void f(Client& c) { c.get_many({}, [](const std::expected<Found, int>&) {}); }", "take BulkResult")]:
+            errors = re.findall(r"error: .*", compile_alone("c++", start + wrong, "-std=c++23", "-Wno-error").stderr)
+            self.assertIn(remedy, "".join(errors[:1]), wrong)
+
+    def test_co_return(self) -> None:
+        """co_return converts as return does, so a Result does not become a bool"""
+        start = "#include <norikv/coro.hpp>\nusing namespace norikv;\n"
+        right = """coro::Task<Result<std::string>> a() { co_return "text"; }
+            coro::Task<Version> b() { co_return {.term = 1, .index = 2}; }
+            coro::Task<std::unique_ptr<int>> c() { auto local = std::make_unique<int>(); co_return local; }
+            coro::Task<Result<void>> d(const Result<void>& other) { if (!other) co_return other; co_return {}; }"""
+        self.assertEqual(compile_alone("c++", start + right).stderr, "")
+        for wrong in ["bool", "std::expected<bool, Error>"]:
+            done = compile_alone("c++", start + f"coro::Task<{wrong}> f() {{ co_return Result<bool>{{false}}; }}", "-std=c++23")
+            self.assertRegex(done.stderr, "error: .*return_value")
+
+    def test_dropped_co_await(self) -> None:
+        """a dropped result of co_await gives a warning, unless the operation can't fail"""
+        source = """#include <norikv/coro.hpp>
+            using namespace norikv;
+            coro::Task<int> number();
+            coro::Task<> f(Client& c) { co_await coro::put(c, "key", "value"); co_await number(); co_await coro::close(c); }"""
+        errors = re.findall(r"error: .*", compile_alone("c++", source).stderr)
+        self.assertEqual(["nodiscard" in error for error in errors], [True] * 2, errors)
+
     def test_enumerations_print(self):
         """every enumeration of the client prints"""
         found = [n for h in (ROOT / "include/norikv").glob("*.hpp") for n in re.findall(r"^enum class (\w+)", h.read_text(), re.MULTILINE)]

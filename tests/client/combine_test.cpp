@@ -69,6 +69,21 @@ TEST_CASE_METHOD(Combining, "A thousand updates of one key run over several turn
   CHECK((guest->stats().operations == 0 && guest->stats().bytes == 0));
 }
 
+TEST_CASE_METHOD(Combining, "Each update has the value that it has stored or kept, also in a combined write") {
+  const auto keep = [](const std::optional<Entry>&) { return Change::keep(); };
+  const std::vector<Outcome<Updated>> updates(4);
+  at_once([&] {
+    guest->update("key", keep, updates[0].callback());
+    guest->update("key", append("a"), updates[1].callback());
+    guest->update("key", keep, updates[2].callback());
+    guest->update("key", append("b"), updates[3].callback());
+  });
+  REQUIRE(guest.wait(updates));
+  std::vector<std::optional<std::string>> values;
+  for (const auto& update : updates) values.push_back(update.result().value().value);
+  CHECK(values == decltype(values){std::nullopt, "a", "a", "ab"});
+}
+
 TEST_CASE_METHOD(Combining, "Combined updates end alone if they are cancelled, late, invalid or out of scope") {
   const std::vector<Outcome<Updated>> updates(6);
   Scope scope;

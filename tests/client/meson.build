@@ -34,7 +34,7 @@ test('client faults at length', client_fault_tests, args: '[slow]', suite: ['cli
 
 # The operators of observables, with a subject and with a client.
 operator_tests = executable('operator_tests', assertions,
-  files('operators_test.cpp', 'distinct_keys_test.cpp', 'keep_alive_test.cpp', 'subject_test.cpp', 'reactions_test.cpp'),
+  files('combine_latest_test.cpp', 'operators_test.cpp', 'distinct_keys_test.cpp', 'keep_alive_test.cpp', 'subject_test.cpp', 'reactions_test.cpp'),
   include_directories: tests_include, build_by_default: false, override_options: test_options,
   dependencies: [norikv_client_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])
 test('operators', operator_tests, suite: ['client', 'library'], timeout: 180)
@@ -43,7 +43,7 @@ test('operators', operator_tests, suite: ['client', 'library'], timeout: 180)
 adapter_tests = executable('adapter_tests', assertions,
   files('bulk_test.cpp', 'combine_test.cpp', 'shard_number_test.cpp',
         'blocking_test.cpp', 'coro_allocation_test.cpp', 'coro_lifetime_test.cpp', 'coro_task_test.cpp', 'coro_test.cpp', 'future_test.cpp',
-        'watch_test.cpp',
+        'ranges_test.cpp', 'sleep_test.cpp', 'watch_test.cpp',
         '../connect/connect_test.cpp', '../support/allocations.cpp'),
   include_directories: tests_include, build_by_default: false, override_options: test_options,
   dependencies: [norikv_connect_dep, norikv_client_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])

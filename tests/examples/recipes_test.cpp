@@ -91,13 +91,13 @@ TEST_CASE("two watched keys are acted on when both have been read, and after eac
     seen.push_back((first ? first->value : "none") + ":" + (second ? second->value : "none"));
   };
 
-  std::map<std::string, std::optional<norikv::Entry>> latest;  // by key
-  const auto on_state = [&](const norikv::KeyEvent& event) {
-    latest[event.key] = event.after;
-    if (latest.size() == 2) reconfigure(latest["host"], latest["port"]);
+  const auto state_of = [&](std::string_view key) {
+    return client.watch(key).filter(&norikv::KeyEvent::has_new_state).map(&norikv::KeyEvent::after);
   };
-  const auto host = client.watch("host").filter(&norikv::KeyEvent::has_new_state).subscribe(on_state);
-  const auto port = client.watch("port").filter(&norikv::KeyEvent::has_new_state).subscribe(on_state);
+  const auto settings = norikv::combine_latest(state_of("host"), state_of("port")).subscribe([&](const auto& latest) {
+    const auto& [host, port] = latest;
+    reconfigure(host, port);
+  });
 
   REQUIRE(runner.run_until([&] { return !seen.empty(); }));
   client.put("port", "5432", [](const auto&) {});

@@ -113,6 +113,14 @@ class Resumer {
   Waiting<Outcome>* waiting_;
 };
 
+/// Marks the `Submit` of an operation that always succeeds, whose result may therefore be dropped.
+template <class Submit>
+struct Infallible : Submit {};
+template <class Submit>
+inline constexpr bool can_fail = true;
+template <class Submit>
+inline constexpr bool can_fail<Infallible<Submit>> = false;
+
 template <class Outcome, class Submit>
 class Awaiter : private Waiting<Outcome> {
  public:
@@ -128,6 +136,7 @@ class Awaiter : private Waiting<Outcome> {
     return awaited_before_;
   }
   bool await_suspend(std::coroutine_handle<> coroutine) { return this->suspend(coroutine, submit_); }
+  [[nodiscard]] Outcome await_resume() noexcept requires can_fail<Submit> { return this->take(); }
   Outcome await_resume() noexcept { return this->take(); }
 
  private:

@@ -60,7 +60,7 @@ class Referents {
   template <class Value>
   Value of(Value value) {
     static_assert(!borrows<Value>,
-                  "debounce, distinct_until_changed and Subject can't copy the data behind a span or other range view, "
+                  "operators and Subject can't copy the data behind a span or other range view, "
                   "a reference_wrapper, or the views in a container or variant: use a type that owns its data");
     return value;
   }
@@ -95,7 +95,7 @@ class Referents {
       return std::forward<Part>(keep(of(part)));
     } else {
       static_assert(can_copy,
-                    "debounce, distinct_until_changed and Subject can't copy an uncopyable or polymorphic object "
+                    "operators and Subject can't copy an uncopyable or polymorphic object "
                     "behind a reference: use its address, or a field of it");
       return std::forward<Part>(part);
     }

@@ -1,5 +1,7 @@
 #include "client/events/slot.hpp"
 
+#include <cstdio>
+#include <exception>
 #include <memory>
 #include <utility>
 
@@ -10,6 +12,16 @@ Slot::Slot(std::weak_ptr<SlotOwner> owner, ScopeRef scope)
     : owner_(std::move(owner)),
       member_(scope ? std::make_unique<ScopeMember>(std::move(scope.state_)) : nullptr),
       is_active_(!has_ended_scope()) {}
+
+Slot& Slot::add_child(const std::shared_ptr<SlotOwner>& owner) {
+  if (owner->raw_loop() != owner_.lock()->raw_loop()) {
+    static_cast<void>(std::fputs("norikv: combine_latest needs observables of one loop\n", stderr));
+    std::terminate();
+  }
+  ScopeRef scope;
+  if (member_ != nullptr) scope.state_ = member_->scope();
+  return *children_.emplace_back(std::make_shared<Slot>(owner, std::move(scope)));
+}
 
 void Slot::join_scope() {
   if (member_ == nullptr) return;
@@ -30,6 +42,7 @@ void Slot::add_timer(TimePoint time, UniqueFunction<void()> task) {
 
 bool Slot::unsubscribe() {
   const bool was_active = is_active_.exchange(false, std::memory_order_relaxed);
+  for (const std::shared_ptr<Slot>& child : children_) child->unsubscribe();
   // An inactive slot is released too, because the thread that has stopped it may not have posted its own request yet.
   const std::shared_ptr<SlotOwner> owner = owner_.lock();
   if (owner != nullptr && needs_release_.load(std::memory_order_relaxed)) owner->release_later(shared_from_this());
@@ -46,6 +59,7 @@ void Slot::end() {
 void Slot::release() {
   needs_release_.store(false, std::memory_order_relaxed);
   is_active_.store(false, std::memory_order_relaxed);
+  for (const std::shared_ptr<Slot>& child : children_) child->unsubscribe();
   if (UniqueFunction<void()> remove = std::move(remove_)) remove();
   for (const SlotTimers::Id& id : std::exchange(timers_, {})) owner_.lock()->timers().cancel(id);
   subscriber_ = {};
@@ -58,12 +72,16 @@ std::shared_ptr<Slot> make_slot(const std::shared_ptr<SlotOwner>& owner, ScopeRe
   return std::make_shared<Slot>(owner, std::move(scope));
 }
 
+Slot& make_child_slot(Slot& parent, const std::shared_ptr<SlotOwner>& owner) { return parent.add_child(owner); }
+
 void end_slot_later(Slot& slot, UniqueFunction<void()> on_end) {
   slot.set_subscriber({[](AnyEvent) {}, std::move(on_end)});
   slot.owner()->end_later(slot.shared_from_this());
 }
 
 bool is_slot_open(const Slot& slot) noexcept { return slot.is_open(); }
+
+bool is_slot_ending(const Slot& slot) noexcept { return slot.is_ending(); }
 
 bool try_close_slot(Slot& slot) { return slot.is_open() && slot.unsubscribe(); }
 

@@ -10,6 +10,8 @@
 #include "client/events/slot_timers.hpp"
 #include "client/scope_state.hpp"
 
+struct uv_loop_s;
+
 namespace norikv::detail {
 
 /// A client or a subject: what runs subscriptions on a loop.
@@ -25,6 +27,7 @@ class SlotOwner : public ScopeObserver {
   /// Ends the slot at once if the owner has released its loop.
   virtual void end_later(std::shared_ptr<Slot> slot) = 0;
 
+  [[nodiscard]] virtual uv_loop_s* raw_loop() const noexcept = 0;
   /// The owner runs those that are due in each turn. [loop thread]
   [[nodiscard]] SlotTimers& timers() { return timers_; }
 
@@ -46,6 +49,8 @@ class Slot : public std::enable_shared_from_this<Slot> {
   Slot(std::weak_ptr<SlotOwner> owner, ScopeRef scope);
   /// Call it once, before the owner gets the slot. [any thread]
   void set_subscriber(Subscriber<AnyEvent> subscriber) { subscriber_ = std::move(subscriber); }
+  /// A slot of the same scope, which is unsubscribed with this one. Call it before `set_subscriber`. [any thread]
+  [[nodiscard]] Slot& add_child(const std::shared_ptr<SlotOwner>& owner);
   /// Null once the client or subject is destroyed. [any thread]
   [[nodiscard]] std::shared_ptr<SlotOwner> owner() const { return owner_.lock(); }
 
@@ -58,6 +63,7 @@ class Slot : public std::enable_shared_from_this<Slot> {
   /// [any thread]
   [[nodiscard]] bool is_active() const noexcept { return is_active_.load(std::memory_order_relaxed); }
   [[nodiscard]] bool is_open() const noexcept { return is_active() && !has_ended_scope(); }
+  [[nodiscard]] bool is_ending() const noexcept { return !needs_release_.load(std::memory_order_relaxed); }
   /// Stops the deliveries, and releases the slot before any task that is posted afterwards. False if it was not active.
   /// [any thread]
   bool unsubscribe();
@@ -80,6 +86,7 @@ class Slot : public std::enable_shared_from_this<Slot> {
   Subscriber<AnyEvent> subscriber_;
   UniqueFunction<void()> remove_;
   std::vector<SlotTimers::Id> timers_;
+  std::vector<std::shared_ptr<Slot>> children_;
 };
 
 /// Shares a slot whose subscriber takes this type of event. A slot does not know that type, so only this class
