@@ -251,10 +251,23 @@ class OutOfSight(WithData):
         (self.script.folder / "shard").rename(self.script.data / "lsm" / "shard-2")
 
         (self.script.data / "running").touch()
+        (self.script.data / "adopted").touch()
         (self.script.data / "lsm").rename(self.script.folder / "aside")
         self.refused("shard 0 is missing", status=REFUSED)
         (self.script.folder / "aside").rename(self.script.data / "lsm")
         self.refused(CRASHED, status=REFUSED)
+
+    def test_earlier_release_with_failed_start(self) -> None:
+        """a start that fails does not make the script forget which shards a folder of 0.11.0 has"""
+        self.restart_with_keys()
+        self.stop()
+        (self.script.data / "opened").unlink()
+        (self.folder / "fail-warm").touch()
+        self.script.launch()
+        self.assertEqual(self.script.wait(), 1)
+        (self.folder / "fail-warm").unlink()
+        shutil.rmtree(self.script.data / "lsm" / "shard-2")
+        self.refused("shard 2 is missing", status=REFUSED)
 
     def test_never_opened(self) -> None:
         """the shards that an interrupted first start has not opened are not missed"""
