@@ -133,7 +133,7 @@ void Session::on_own_reply(Operation* op, const CallRecord& call, Reply& reply, 
   if (call.own == CallRecord::Own::offset) return offsets_.on_answer(reply.id, answer, now);
   if (reply.status == 0) topology_.shard_knowledge().on_served(call.node, call.key, call.started, now);
   OpeningLocks::Node* const node = locks_.find(call.node);
-  if (node != nullptr && !call.cancelled) node->turn.on_answer(call.key, answer.status);
+  if (node != nullptr) node->turn.on_answer(call.key, call.cancelled ? std::nullopt : std::optional{answer.status});
 }
 
 void Session::on_lock_reply(Operation* op, const CallRecord& call, Reply& reply, TimePoint now) {

@@ -97,7 +97,8 @@ class Replays(Case):
         watch = ["get", SLOW_KEY, "--watch"]
         for arguments, first, status in ((["get", SLOW_KEY], signal.SIGTERM, -signal.SIGTERM), (["warm"], signal.SIGTERM, 4),
                                          (watch, signal.SIGHUP, 0)):
-            for signals in 1, 2:
+            # A closed terminal sends SIGHUP twice, so that signal never insists.
+            for signals in (1,) if first == signal.SIGHUP else (1, 2):
                 with self.subTest(arguments=arguments, signals=signals):
                     self.server.do("restart")
                     with self.server.slow_opening(1):

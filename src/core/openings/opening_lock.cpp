@@ -31,6 +31,10 @@ std::optional<OwnRequest> OpeningLock::next_request(const Situation& situation, 
     state_ = State::idle;
     written_.reset();
   }
+  // A holder's openings go on after a fault, so it keeps trying to renew the lock for them.
+  if (situation.has_openings && seen_ && seen_->value.owner == owner_ && seen_->value.state == LockValue::State::held &&
+      state_ == State::idle)
+    state_ = State::holding;
   const bool is_needed =
       situation.is_wanted || state_ != State::idle || (access_ == Access::bypasses && situation.has_openings);
   if (!is_needed && !is_waiting) failing_reads_.reset();

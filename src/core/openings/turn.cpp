@@ -44,7 +44,8 @@ std::optional<TimePoint> Turn::next_deadline(TimePoint now) const {
 // --- the keys ---
 
 std::optional<std::string> Turn::take_key(TimePoint now) {
-  if (!has_keys(now)) return std::nullopt;
+  // Reads of open shards are no openings, but those that a failed turn has left unanswered must not pile up.
+  if (!has_keys(now) || reads_in_flight_ >= most_shards_to_open) return std::nullopt;
   const std::uint32_t to_check = shard_to_check();
   const bool checks = to_check > progress_.checked;
   const bool goes_alone = progress_.next_shard == 1 || had_slow_opening();
@@ -61,11 +62,13 @@ std::optional<std::string> Turn::take_key(TimePoint now) {
     progress_.checked = shard;
   else
     ++progress_.next_shard;
+  ++reads_in_flight_;
   return key;
 }
 
-void Turn::on_answer(std::uint64_t key, OwnAnswer::Status status) {
-  if (status == OwnAnswer::Status::ok) return;
+void Turn::on_answer(std::uint64_t key, std::optional<OwnAnswer::Status> status) {
+  --reads_in_flight_;
+  if (!status || status == OwnAnswer::Status::ok) return;
   const std::uint32_t shard = jump_hash(key, ShardSearch::max_shards);
   if (status != OwnAnswer::Status::refused)
     progress_.has_failed = true;

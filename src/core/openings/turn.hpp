@@ -46,8 +46,8 @@ class Turn {
   [[nodiscard]] std::optional<TimePoint> next_deadline(TimePoint now) const;
   /// The key to read now, if any. Requires that the lock permits openings.
   [[nodiscard]] std::optional<std::string> take_key(TimePoint now);
-  /// `key`: the hash of such a key.
-  void on_answer(std::uint64_t key, OwnAnswer::Status status);
+  /// `key`: the hash of such a key. Each gets one answer, which has no status if the read was cancelled.
+  void on_answer(std::uint64_t key, std::optional<OwnAnswer::Status> status);
   /// Any request that may have opened a shard is over.
   void on_opening_end(TimePoint sent, TimePoint now);
   void on_possible_restart() { progress_ = {}; }
@@ -93,6 +93,7 @@ class Turn {
   const Program& program_;
   const std::size_t node_;
   Progress progress_;
+  std::uint32_t reads_in_flight_ = 0;
   bool is_old_ = false;
   bool is_held_ = false;
   bool has_waiters_ = false;

@@ -417,6 +417,21 @@ TEST_CASE("A short fault of its writes turns the lock off for no more than about
   CHECK(world.is_held());
 }
 
+TEST_CASE("A holder goes on renewing the lock for its openings after a short fault") {
+  World world;
+  world.open();
+  const bool is_of_reads = GENERATE(false, true);
+  (is_of_reads ? world.read_status : world.write_status) = Status::denied;
+  world.run_with_views(3s);
+  REQUIRE(world.lock.access() != Access::takes);
+  world.read_status = world.write_status = Status::ok;
+  world.run_with_views(2s);
+  CHECK(world.is_held());
+  world.situation.has_openings = false;
+  world.run();
+  CHECK(world.stored().state == State::free);
+}
+
 TEST_CASE("A denied client tries the lock again each second, but only while an operation is left to others") {
   World world;
   world.write_status = Status::denied;
