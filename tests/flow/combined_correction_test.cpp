@@ -31,10 +31,12 @@ struct Overtaken : World {
   }
   void append(const std::string& letter, std::uint32_t max_rounds = 8) {
     const auto change = [letter](const std::optional<Entry>& entry) { return Change::store(entry->value + letter); };
-    submit({core::Conditional::Kind::update, "0", change, max_rounds});
+    submit({core::Conditional::Kind::update, "0", change, max_rounds},
+           [this](const Error& error) { causes.push_back(error.cause); });
   }
 
   Values sent;
+  std::vector<ErrorCause> causes;  // of the updates that have failed
   core::Reply before, after = test::found("old", 1);
   TimePoint commit{};
 };
@@ -64,6 +66,7 @@ TEST_CASE("A combined update without a round left is taken out of the correction
   world.append("B", 1);
   world.run_for(2s);
   CHECK(world.sent == Values{"oldAB", "otherA"});
+  CHECK(world.causes == std::vector{ErrorCause::concurrent_write});
 }
 
 TEST_CASE("A combined update without a round left is not corrected") {

@@ -112,11 +112,13 @@ class World : private test::Driver::Host {
   }
 
   /// A write that depends on what its first read finds.
-  void submit(core::Conditional conditional) {
+  void submit(core::Conditional conditional, const std::function<void(const Error&)>& on_error = {}) {
     core::Request single = request(core::Effect::write, {conditional.key, "value"}, false);
     single.conditional = std::move(conditional);
-    const auto ignore = [](const auto&) {};
-    core::Callback callback = single.is_update() ? core::Callback{UpdateCallback{ignore}} : PutCallback{ignore};
+    const auto tell = [on_error](const auto& result) {
+      if (!result && on_error) on_error(result.error());
+    };
+    core::Callback callback = single.is_update() ? core::Callback{UpdateCallback{tell}} : PutCallback{tell};
     submit(std::move(single), options.timeout, std::move(callback));
   }
 

@@ -232,9 +232,9 @@ void add_ending(Error& error, const ErrorFacts& facts) {
     case Ending::overwrote:
       return add_overwrite(error, facts);
     case Ending::restored:
-      return add(error, ErrorCause::concurrent_write,
-                 "another client's write came after the condition was checked; the other value is back, with a new "
-                 "version");
+      return add(
+          error, ErrorCause::concurrent_write,
+          "the key had another value while this write was in flight; the other value is back, with a new version");
     case Ending::read_denied:
       add(error, ErrorCause::read_denied,
           "the client may not read the key to confirm the write: permit reads, or set confirm=never to accept that "
@@ -254,9 +254,14 @@ void add_ending(Error& error, const ErrorFacts& facts) {
 }
 
 void add_outcome_of_write(Error& error, const ErrorFacts& facts) {
-  // A failed condition explains the other entry already.
-  const bool is_refused = error.code == ErrorCode::precondition_failed;
-  if (facts.write.has_seen_other_write && error.maybe_applied && !is_refused) return add_overwrite(error, facts);
+  const bool is_refused = error.code == ErrorCode::precondition_failed &&
+                          (facts.ending == Ending::attempt_failed || facts.ending == Ending::condition_failed);
+  // Under the user's idempotency key, the other entry may have followed an earlier call of this write.
+  const bool is_skipped = facts.ending == Ending::not_visible && facts.write.own_idempotency_key;
+  const bool explains_other_entry =
+      is_refused || is_skipped || facts.ending == Ending::overwrote || facts.ending == Ending::restored;
+  if (facts.write.has_seen_other_write && error.maybe_applied && !explains_other_entry)
+    return add_overwrite(error, facts);
   if (drops_writes(facts) || facts.ending == Ending::replaced) return;
   if (facts.write.acknowledged)
     add(error, ErrorCause::write_unconfirmed, "the write was acknowledged, but could not be confirmed");

@@ -82,6 +82,7 @@ void WriteFsm::set_put(std::string_view value, std::optional<Duration> ttl, std:
 // --- 3. the write request ---
 
 std::optional<WriteStep> WriteFsm::on_resumed(const WriteContext& context) {
+  if (is_correction_needless()) return withdraw_correction(context, correction_->other());
   if (!confirmation_.awaits_proof()) return std::nullopt;
   return follow(context, confirmation_.look_for_proof(context));
 }
@@ -306,6 +307,11 @@ WriteStep WriteFsm::end_correction(const WriteContext& context, const Conclusion
   return withdraw_correction(context, confirmation_.found());
 }
 
+/// Whether the first write was refused, and the correction is unsent or was refused too. Requires none in flight.
+bool WriteFsm::is_correction_needless() const {
+  return correction_ && correction_->was_first_refused() && stage_ == Stage::request && !unknown_outcome_;
+}
+
 /// Neither write has had an effect.
 WriteStep WriteFsm::withdraw_correction(const WriteContext& context, std::optional<Version> found) {
   request_.expected = std::exchange(correction_, nullptr)->first().expected;
@@ -383,8 +389,7 @@ Decision WriteFsm::on_unknown_outcome(const WriteContext& context, const Verdict
 
 /// A write whose node stays down usually does not get here: it waits for a leader until its deadline.
 WriteStep WriteFsm::on_no_retry(const WriteContext& context, const Verdict& verdict) {
-  if (correction_ && correction_->was_first_refused() && stage_ == Stage::request && !unknown_outcome_)
-    return withdraw_correction(context, correction_->other());
+  if (is_correction_needless()) return withdraw_correction(context, correction_->other());
   if (verdict.mismatch && request_.requires_absence()) return fail_condition(verdict.mismatch->actual);
   if (!confirms()) return step::Fail{verdict};
   const bool acknowledged = confirmation_.acknowledged().has_value();

@@ -63,7 +63,7 @@ class WriteFsm {
   [[nodiscard]] WriteStep start(const WriteContext& context);
   [[nodiscard]] WriteStep on_first_read(const WriteContext& context, std::optional<Entry> found);
   [[nodiscard]] WriteStep on_decided(Decide decided, const Change& change, std::string_view idempotency_key);
-  /// What the write does instead of its next request, if it waits for the proof of a loss.
+  /// What the write does instead of its next request, if it waits for a proof or needs no correction any more.
   [[nodiscard]] std::optional<WriteStep> on_resumed(const WriteContext& context);
   /// Whether the deadline would leave the outcome of the write request unknown, or the time for a correction has
   /// passed. Ask before `on_ready_to_send`.
@@ -127,6 +127,7 @@ class WriteFsm {
   [[nodiscard]] bool may_correct(const WriteContext& context) const;
   [[nodiscard]] step::Send restore(const Entry& other, std::string_view idempotency_key);
   [[nodiscard]] WriteStep end_correction(const WriteContext& context, const Conclusion& conclusion);
+  [[nodiscard]] bool is_correction_needless() const;
   [[nodiscard]] WriteStep withdraw_correction(const WriteContext& context, std::optional<Version> found);
   [[nodiscard]] WriteStep on_conflict(const WriteContext& context, std::optional<Version> found);
   [[nodiscard]] WriteStep follow(const WriteContext& context, const Conclusion& conclusion);

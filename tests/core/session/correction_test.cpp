@@ -198,6 +198,24 @@ TEST_CASE("A put whose first write and correction are both refused has had no ef
   CHECK(put.error().mismatch->expected == Version{0, 3});
 }
 
+TEST_CASE("A correction that is still unsent when the first write is refused is withdrawn") {
+  ClientOptions options = confirming();
+  options.limits.in_flight_per_node = 2;
+  Race script{options};
+  const auto put = script.put(0, {.expected = Version{0, 3}});
+  script.first = script.expect(a_put);
+  script.wait(45ms);
+  script.read(found("other", 4));
+  script.get(0);
+  script.expect(a_get);  // It takes the last slot.
+  script.wait(17ms);
+  REQUIRE((script.quiet() && script.detected() == 1));
+  script.answer(script.first, status(9, "Version mismatch"));
+  CHECK(script.quiet());
+  REQUIRE(put.failed_with(ErrorCode::precondition_failed));
+  CHECK_FALSE(put.error().maybe_applied);
+}
+
 TEST_CASE("If the first write may have been visible, a correction that fails is followed by no further round") {
   Race script;
   const auto update = script.start_update({.idempotent = true});
