@@ -1,7 +1,6 @@
 #pragma once
 
 #include <norikv/detail/standard.hpp>
-#include <norikv/export.hpp>
 
 // These come second, because before C++20 <coroutine> has a misleading error of its own.
 #include <atomic>
@@ -44,13 +43,7 @@ class Promise {
   [[nodiscard]] auto final_suspend() noexcept {
     struct End {
       [[nodiscard]] bool await_ready() const noexcept { return false; }
-#ifdef NORIKV_DETAIL_RETURNS_HANDLE_IN_FRAME
-      // Another thread may free the frame as soon as the task has ended, so no handle may be returned through it.
-      // Resuming here costs stack space for each level of nested tasks.
-      void await_suspend(std::coroutine_handle<>) const noexcept { promise.end().resume(); }
-#else
       std::coroutine_handle<> await_suspend(std::coroutine_handle<>) const noexcept { return promise.end(); }
-#endif
       void await_resume() const noexcept {}
       Promise& promise;
     };
@@ -192,7 +185,6 @@ class [[nodiscard]] Task {
   }
 
  private:
-  // It is not local to `operator co_await`, because clang-cl 14 can't compile that.
   struct Awaiter {
     ~Awaiter() { unlink(); }
     void unlink() const noexcept {

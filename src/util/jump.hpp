@@ -4,8 +4,6 @@
 #include <cstdint>
 #include <limits>
 
-#include "platform/compiler.hpp"
-
 #if defined(__FAST_MATH__)
 #error "The shard of a key depends on exact IEEE arithmetic: build without -ffast-math"
 #endif
@@ -38,7 +36,7 @@ void for_each_jump(std::uint64_t hash, std::uint32_t buckets, Visit visit) {
     // The server's quotient in fixed point, truncated to units of 2^-31.
     const auto quotient = static_cast<std::int64_t>(4611686018427387904.0 / divisor);
     std::int64_t product = 0;
-    if (platform::multiply_overflows(bucket + 1, quotient, product)) break;  // beyond 2^32 buckets
+    if (__builtin_mul_overflow(bucket + 1, quotient, &product)) break;  // beyond 2^32 buckets
     next = product >> 31;
     // Truncation makes the product too small by less than bucket + 1 units, and the server's rounding adds at most
     // 2^10. In the rare case that this could reach the next bucket, use the server's floating-point formula.

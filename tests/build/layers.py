@@ -18,7 +18,7 @@ LAYERS = {
     "src/platform/posix": (["src/platform"], ["crt_externs.h", "dlfcn.h", "linux/tcp.h"]),
     "src/platform/windows": (["src/platform"], ["uv.h", "mstcpip.h", "process.h", "wincrypt.h", "windows.h"]),
     "src/util": (["src/platform"], ["fmt/", "sanitizer/"]),
-    "src/public": (["src/util"], ["xxhash.h", "fmt/", "platform/compiler.hpp"]),
+    "src/public": (["src/util"], ["xxhash.h", "fmt/"]),
     "src/wire": (["src/util"], ["google/protobuf/", "norikv.pb.h"]),
     "src/core": (["src/util", "src/wire"], []),
     "src/flow": (["src/util", "src/wire", "src/core"], []),
@@ -39,9 +39,8 @@ LAYERS = {
     "src/prometheus": ([], ["prometheus/"]),
     "src/cli": (["src/platform/posix", "src/util"], ["CLI/", "fmt/", "nlohmann/", "uv.h"]),
 }
-# The only public headers that use a third-party library, and the only file for MSVC.
-FOREIGN_BY_FILE = {"include/norikv/prometheus.hpp": ["prometheus/"], "include/norikv/format.hpp": ["fmt/"],
-                   "src/platform/compiler.hpp": ["intrin.h"]}
+# The only public headers that use a third-party library.
+FOREIGN_BY_FILE = {"include/norikv/prometheus.hpp": ["prometheus/"], "include/norikv/format.hpp": ["fmt/"]}
 # Only these may include the headers of norikv-testing.
 USES_TESTING = {"include/norikv/testing", "src/testing", "src/cli"}
 # What the standard library does not offer: fork, signals, terminals, addresses.

@@ -1,8 +1,7 @@
 #include "transport/h2/session.hpp"
 
-#include <uv.h>
-// With MSVC it needs the `ssize_t` of libuv.
 #include <nghttp2/nghttp2.h>
+#include <uv.h>
 
 #include <algorithm>
 #include <array>

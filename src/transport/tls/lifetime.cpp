@@ -7,7 +7,6 @@
 #include <cstdlib>
 #include <thread>
 
-#include "platform/compiler.hpp"
 #include "platform/process.hpp"
 
 // Other TLS libraries have no exit handler.
@@ -46,7 +45,7 @@ void on_cleanup() {
 }
 
 // Only the first initialisation in a process can omit the handler, so this runs before ordinary static constructors.
-NORIKV_BEFORE_STATIC_OBJECTS(keep_openssl_at_exit) {
+[[gnu::constructor(101)]] void keep_openssl_at_exit() {
   // This call changes nothing, and fails if OpenSSL has already allocated memory.
   const bool was_initialised = CRYPTO_set_mem_functions(nullptr, nullptr, nullptr) == 0;
   if (was_initialised) static_cast<void>(std::atexit(before_cleanup));
