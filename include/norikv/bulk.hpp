@@ -40,13 +40,12 @@ class Source {
   Source(std::vector<T> entries) noexcept : entries_(std::move(entries)) {}
   Source(std::initializer_list<T> entries) : entries_(entries) {}
 
-  /// Any other range, such as a map or a view, is copied here. The exception is a single-pass range that is moved in
-  /// and can't be read as a constant, such as a `std::generator`. That is read like the function `next` below, so it
-  /// must not block or throw, and what it refers to must live until the call has ended.
+  /// Any other range, such as a map or a view, is copied here. The exception is a move-only, single-pass range that is
+  /// moved in, such as a `std::generator`. That is read like the function `next` below, so it must not block or throw,
+  /// and what it refers to must live until the call has ended.
   template <class Range>
   requires std::constructible_from<T, detail::ranges::Element<Range>> Source(Range&& range) {
-    if constexpr (!std::is_reference_v<Range> && std::ranges::input_range<Range> &&
-                  !std::ranges::forward_range<Range> && !std::ranges::range<const Range>) {
+    if constexpr (detail::ranges::is_read_later<Range>) {
       next_ = Reader<Range>{std::make_unique<Range>(std::forward<Range>(range))};
     } else {
       for (auto&& entry : range) entries_.emplace_back(std::forward<decltype(entry)>(entry));

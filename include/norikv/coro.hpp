@@ -20,7 +20,8 @@
 /// Coroutine API: `Result<Written> written = co_await coro::put(client, "key", "value");`. Arguments, results and
 /// errors are the same as in the callback API.
 ///
-/// - An operation starts when it is awaited. The call that creates it has already copied its keys, values and vectors.
+/// - An operation starts when it is awaited. The call that creates it has already copied its keys, values and vectors,
+///   except those of a `Source` that is read later.
 /// - It can be awaited once: a second `co_await` of a variable does not compile, and ends with `invalid_argument` if
 ///   `std::move` makes it compile.
 /// - The coroutine resumes on the loop's thread. If the client has closed, it resumes immediately with `closed`.

@@ -173,8 +173,8 @@ class Observable {
     using Combined = std::tuple<Event, Others...>;
     return with<Combined>([others...](detail::Slot& slot, detail::Subscriber<Combined> next) {
       const auto latest = std::make_shared<Latest>(slot, std::move(next));
-      (others.connect_beside(slot, Latest::template input<Indexes + 1>(latest)), ...);
-      return Latest::template input<0>(latest);
+      (others.connect_beside(slot, Latest::template other_input<Indexes + 1>(latest)), ...);
+      return Latest::first_input(latest);
     });
   }
 
@@ -185,9 +185,10 @@ class Observable {
 /// A tuple of the latest event of each source, whenever one of them has a new event and all have had one. The events
 /// are copied like a key of `distinct_until_changed`. [any thread]
 ///
-/// The sources may belong to different clients and subjects of one loop. With different loops, `subscribe` terminates
-/// the process. The result belongs to the client or subject of `first`, and ends with that, or when all sources have
-/// ended.
+/// The sources may belong to different clients and subjects of one loop, each of which destroys the functions of its
+/// own operators. With different loops, `subscribe` terminates the process. The result ends when all sources have
+/// ended, or at once with the client, subject or watch of `first`. That stays subscribed until then, even behind a
+/// `take`.
 template <class First, class... Others>
 [[nodiscard]] Observable<std::tuple<First, Others...>> combine_latest(const Observable<First>& first,
                                                                       const Observable<Others>&... others) {

@@ -69,7 +69,7 @@ class ScopeRef {
   std::shared_ptr<detail::ScopeState> state_;
 };
 
-/// Options of the calls that take nothing but a scope: `when_room`, `drain`, `close` and `subscribe`.
+/// Options of the calls that take nothing but a scope: `when_room`, `sleep`, `drain`, `close` and `subscribe`.
 struct ScopeOptions {
   ScopeRef scope{};  ///< When this scope ends, the call's functions are destroyed without being called again.
 };

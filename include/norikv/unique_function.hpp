@@ -13,7 +13,17 @@ namespace norikv {
 template <class Signature>
 class UniqueFunction;
 
+namespace coro {
+template <class T>
+class Task;
+}  // namespace coro
+
 namespace detail {
+
+template <class T>
+inline constexpr bool is_task = false;
+template <class T>
+inline constexpr bool is_task<coro::Task<T>> = true;
 
 /// Whether a callable wraps the outcome that it is given in a type that always looks like a success. See bulk.hpp.
 template <class Signature, class F>
@@ -35,14 +45,14 @@ class UniqueFunction<R(Args...)> {
   UniqueFunction() noexcept = default;
   UniqueFunction(std::nullptr_t) noexcept {}  // NOLINT(google-explicit-constructor)
 
-  // The unnamed parameter rejects the invalid type that Clang 14 deduces from a designated initialiser, as in
-  // `close({.grace = 2s})`.
   // clang-format off
-  template <class F, class = std::remove_reference_t<F>*, class Decayed = std::decay_t<F>>
+  template <class F, class Decayed = std::decay_t<F>>
   requires(!std::is_same_v<Decayed, UniqueFunction> && std::is_invocable_r_v<R, Decayed&, Args...>)
   UniqueFunction(F&& callable) {  // NOLINT(google-explicit-constructor)
     static_assert(!detail::hides_failures<R(Args...), Decayed>,
                   "this callback sees each failure as a success: take BulkResult, or the vector of get_many, directly");
+    static_assert(!std::is_void_v<R> || !detail::is_task<std::invoke_result_t<Decayed&, Args...>>,
+                  "a coroutine that is used as a callback would never start: call coro::spawn in the callback");
     store(std::forward<F>(callable));
   }
   // clang-format on

@@ -39,7 +39,8 @@ struct Updated {
   std::optional<Version> version;
   bool stored = false;       ///< Whether anything was written.
   std::uint32_t rounds = 0;  ///< How often the update function ran.
-  /// The value that the function's last round has stored or kept; none if the key is missing and stays so.
+  /// The value that the function's last round has stored or kept; none if the key is missing and stays so. In a
+  /// combined write, a later update may have changed it before it reached the server.
   std::optional<std::string> value{};
 };
 

@@ -279,8 +279,17 @@ class Headers(unittest.TestCase):
             using namespace norikv;
             coro::Task<int> number();
             coro::Task<> f(Client& c) { co_await coro::put(c, "key", "value"); co_await number(); co_await coro::close(c); }"""
-        errors = re.findall(r"error: .*", compile_alone("c++", source).stderr)
-        self.assertEqual(["nodiscard" in error for error in errors], [True] * 2, errors)
+        # g++ 16 ignores the attribute for a result of class type.
+        for compiler, count in (("g++", 1), ("clang++-22", 2)):
+            if shutil.which(compiler):
+                errors = re.findall(r"error: .*", compile_alone(compiler, source).stderr)
+                self.assertEqual(["nodiscard" in error for error in errors], [True] * count, errors)
+
+    def test_coroutine_as_callback(self) -> None:
+        """a lambda that returns a Task is refused as a callback, because nobody would start it"""
+        done = compile_alone("c++", """#include <norikv/coro.hpp>
+            void f(norikv::Client& c) { c.post([]() -> norikv::coro::Task<> { co_return; }); }""")
+        self.assertRegex(done.stderr, "error: .*call coro::spawn")
 
     def test_enumerations_print(self):
         """every enumeration of the client prints"""

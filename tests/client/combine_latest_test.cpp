@@ -1,3 +1,4 @@
+#include <chrono>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -79,6 +80,16 @@ TEST_CASE("combine_latest copies the text behind a view, and can be nested") {
   sources.name(name);
   sources.numbers.feed({1, 2});
   CHECK(all.events == Pairs{{1, "1" + name}, {1, "2" + name}});
+}
+
+TEST_CASE("A debounce after combine_latest gets its timer from an event of any subject") {
+  Sources sources;
+  const Recorder<Pair> both{
+      combine_latest(sources.numbers.all, sources.names.observable()).debounce(std::chrono::milliseconds{1})};
+  sources.numbers.feed({1});
+  sources.names.publish("a");
+  REQUIRE(sources.numbers.loop.run_until_idle());
+  CHECK(both.events == Pairs{{1, "a"}});
 }
 
 TEST_CASE("After its subscription or scope has ended, combine_latest calls no operator of any source") {

@@ -54,6 +54,13 @@ TEST_CASE("A bulk write copies a view during the call") {
   CHECK(value_of(guest.get(long_key(4))) == "3");
 }
 
+TEST_CASE("A bulk write copies a single-pass view of the caller's data") {
+  int made = 0;
+  const auto keys_of = [&](int) { return Texts{long_key(++made)}; };
+  const KeySource source{std::views::iota(0, 3) | std::views::transform(keys_of) | std::views::join};
+  CHECK(made == 3);
+}
+
 #ifdef __cpp_lib_generator
 TEST_CASE("A bulk write reads a generator that is moved in as it proceeds, and any other during the call") {
   const Cluster cluster = start();

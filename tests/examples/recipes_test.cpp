@@ -105,6 +105,28 @@ TEST_CASE("two watched keys are acted on when both have been read, and after eac
   CHECK(seen == std::vector<std::string>{"db1:none", "db1:5432"});
 }
 
+norikv::Observable<bool> readiness(const norikv::Client& client, const norikv::Observable<bool>& availability) {
+  const auto config = client.watch("config").filter(&norikv::KeyEvent::has_new_state).map(&norikv::KeyEvent::after);
+  const auto is_ready = [](const auto& latest) { return std::get<0>(latest).has_value() && std::get<1>(latest); };
+  return norikv::combine_latest(config.distinct_until_changed(), availability).map(is_ready).distinct_until_changed();
+}
+
+TEST_CASE("a service is ready while it has a configuration and the cluster is available") {
+  Cluster cluster = Cluster::start({.profile = Profile::replicated}).value();
+  cluster.seed("config", "value");
+  LoopRunner runner;
+  auto client = norikv::Client::from_url(runner.loop(), cluster.url()).value();
+  norikv::Subject<bool> availability{runner.loop()};
+  std::vector<bool> states;
+  const auto subscription =
+      readiness(client, availability.observable()).subscribe([&](bool is_ready) { states.push_back(is_ready); });
+  availability.publish(true);
+  REQUIRE(runner.run_until([&] { return states.size() == 1; }));
+  availability.publish(false);
+  REQUIRE(runner.run_until([&] { return states.size() == 2; }));
+  CHECK(states == std::vector{true, false});
+}
+
 norikv::coro::Task<std::optional<norikv::MemberEvent>> next_event_of(norikv::Observable<norikv::MemberEvent> members,
                                                                      std::string id) {
   const auto of_member = members.filter([id](const norikv::MemberEvent& event) { return event.member.id == id; });

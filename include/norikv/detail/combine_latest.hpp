@@ -22,15 +22,27 @@ class Latest {
 
   Latest(Slot& slot, Subscriber<Combined> next) : slot_(slot), next_(std::move(next)) {}
 
+  /// It owns this object, so that the user's subscriber is destroyed with the subscription's own slot.
+  [[nodiscard]] static auto first_input(const std::shared_ptr<Latest>& self) {
+    return Input<0>{[self](const auto& event) { self->template on_event<0>(event); },
+                    [self] { is_slot_ending(self->slot_) ? self->next_.on_end() : self->on_end(0); }};
+  }
   template <std::size_t Index>
-  [[nodiscard]] static Subscriber<std::tuple_element_t<Index, Combined>> input(const std::shared_ptr<Latest>& self) {
-    return {[self](const auto& event) { self->template on_event<Index>(event); }, [self] { self->on_end(Index); }};
+  [[nodiscard]] static auto other_input(const std::weak_ptr<Latest>& weak) {
+    return Input<Index>{[weak](const auto& event) {
+                          if (const auto self = weak.lock()) self->template on_event<Index>(event);
+                        },
+                        [weak] {
+                          if (const auto self = weak.lock()) self->on_end(Index);
+                        }};
   }
 
  private:
+  template <std::size_t Index>
+  using Input = Subscriber<std::tuple_element_t<Index, Combined>>;
+
   template <std::size_t Index, class Event>
   void on_event(const Event& event) {
-    if (has_ended_[Index]) return;  // The first source stays connected after an operator has ended it.
     std::get<Index>(events_).emplace(event);
     std::apply(
         [this](const auto&... latest) {
@@ -39,8 +51,7 @@ class Latest {
         events_);
   }
   void on_end(std::size_t index) {
-    const bool is_last = !std::exchange(has_ended_[index], true) && --open_ == 0;
-    if (is_last || (index == 0 && is_slot_ending(slot_))) next_.on_end();
+    if (!std::exchange(has_ended_[index], true) && --open_ == 0) next_.on_end();
   }
 
   Slot& slot_;

@@ -65,6 +65,7 @@ template <class Event>
 Subscriber<Event> take(std::size_t count, Subscriber<Event> next) {
   const auto shared = std::make_shared<Subscriber<Event>>(std::move(next));
   return {[shared, count](const Event& event) mutable {
+            if (count == 0) return;  // The end of one source does not end a subscription of `combine_latest`.
             shared->on_event(event);
             if (--count == 0) shared->on_end();
           },

@@ -38,6 +38,8 @@ void Slot::add_timer(TimePoint time, UniqueFunction<void()> task) {
   timers_.push_back(timers.add(time, [self = shared_from_this(), task = std::move(task)]() mutable {
     if (self->is_open()) task();
   }));
+  // The owner sets its timer only in its own turns, and a child's event can come in that of another.
+  if (!children_.empty()) owner_.lock()->wake();
 }
 
 bool Slot::unsubscribe() {

@@ -28,6 +28,8 @@ class SlotOwner : public ScopeObserver {
   virtual void end_later(std::shared_ptr<Slot> slot) = 0;
 
   [[nodiscard]] virtual uv_loop_s* raw_loop() const noexcept = 0;
+  /// Asks for a turn. [loop thread]
+  virtual void wake() = 0;
   /// The owner runs those that are due in each turn. [loop thread]
   [[nodiscard]] SlotTimers& timers() { return timers_; }
 

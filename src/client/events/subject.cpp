@@ -47,6 +47,9 @@ class SubjectCore final : public SlotOwner, private loop::TurnHandler {
   [[nodiscard]] bool owns(const uv_handle_s* handle) const noexcept { return loop_->owns(handle); }
 
   // SlotOwner
+  void wake() override {
+    post([] {});
+  }
   [[nodiscard]] uv_loop_s* raw_loop() const noexcept override { return loop_->raw(); }
   void release_later(std::shared_ptr<Slot> slot) override {
     post([slot = std::move(slot)] { slot->release(); });
