@@ -10,8 +10,6 @@
 #include <norikv/blocking.hpp>
 #include <norikv/testing/cluster.hpp>
 
-namespace {
-
 using namespace std::chrono_literals;
 
 constexpr int jobs = 30;
@@ -49,8 +47,6 @@ int work(const std::string& url, const std::string& worker) {
   }
   return done;
 }
-
-}  // namespace
 
 int main() {
   const auto cluster = norikv::testing::Cluster::start({.profile = norikv::testing::Profile::replicated}).value();

@@ -37,7 +37,7 @@ TEST_CASE("An exception reaches the coroutine that awaits the task") {
   std::string caught;
   coro::spawn([](std::string& to) -> coro::Task<> {
     try {
-      co_await throw_on();
+      static_cast<void>(co_await throw_on());
     } catch (const std::runtime_error& error) {
       to = error.what();
     }

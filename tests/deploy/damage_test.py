@@ -266,6 +266,7 @@ class OutOfSight(WithData):
         self.script.launch()
         self.assertEqual(self.script.wait(), 1)
         (self.folder / "fail-warm").unlink()
+        (self.folder / "events").write_text("")
         shutil.rmtree(self.script.data / "lsm" / "shard-2")
         self.refused("shard 2 is missing", status=REFUSED)
 
