@@ -274,7 +274,7 @@ constexpr Mutation all[] = {
      [](Mutation::Actions& actions, Mutant& mutant) { refuse_calls(actions, mutant, is_recheck); }},
     {"a conditional write succeeds whatever its rechecks have found", "conditions",
      [](core::Completion& end) {
-       if (has_failed(end, ErrorCode::precondition_failed) && end.outcome.error().message.contains("may be stored over"))
+       if (has_failed(end, ErrorCode::precondition_failed) && end.outcome.error().cause == ErrorCause::concurrent_write)
          succeed(end);
      }},
     {"a conditional write is not corrected", "conditions",

@@ -232,6 +232,11 @@ void draw_features(Scenario& scenario) {
   scenario.faults.freezes = false;
   scenario.jitter = std::min<Duration>(scenario.jitter, 10ms);
   scenario.snapshots = 0;  // they undo what other clients have just written
+  // A write that meets another between its check and its commit is rare, unless both clients keep to one key.
+  if (Dice{scenario.seed, 31}.chance(0.5)) {
+    scenario.keys = 1;
+    scenario.looks = 0.9;
+  }
 }
 
 // The right number, or one that is too large or too small.
