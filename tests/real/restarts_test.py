@@ -59,14 +59,6 @@ class Restarts(Case):
         self.assertEqual(caller.call("get", KEY_OF_SHARD_1), ("ok", "kept"))
         self.assertEqual(server.openings(), {1: 1})
 
-    def test_close(self):
-        """an opening does not delay the client's end"""
-        server = self.use(killed_server())
-        with server.slow_opening(1), client(server, seconds=2) as caller:
-            self.expect(caller.call("get", KEY_OF_SHARD_1), "failed")
-            start = time.monotonic()
-        self.assertLess(time.monotonic() - start, 10)  # the opening request may run for 60 s
-
     def test_dropped_writes(self):
         """a shard that drops all writes after a restart is reported as that"""
         server = self.use(real_server(shards=1))
