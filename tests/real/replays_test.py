@@ -17,6 +17,7 @@ SLOW_REPLAY = 6
 
 class Replays(Case):
     def setUp(self):
+        signal.signal(signal.SIGHUP, signal.SIG_DFL)  # Under nohup the command would keep ignoring it.
         self.server = self.use(real_server())
         self.url = f"norikv://{self.server.address}"
         self.assertEqual(self.start(NORIKV, "warm", "--url", self.url).wait(PATIENCE), 0)
