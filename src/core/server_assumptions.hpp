@@ -64,6 +64,9 @@ inline constexpr Duration wait_for_first_poll = std::chrono::milliseconds{17};
 /// A correction must arrive within this time of the check of the write's condition, to join the write's commit.
 inline constexpr Duration time_for_correction = commit_interval - std::chrono::milliseconds{25};
 
+/// Between the two copies of a correction, so that they do not collide with each other or with the same other write.
+inline constexpr Duration correction_gap = std::chrono::milliseconds{12};
+
 // --- lost writes ---
 
 /// Whether an acknowledgement is from NoriKV 0.1.0, which loses writes and commits at intervals. Observed: it always

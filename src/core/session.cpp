@@ -273,7 +273,8 @@ void Session::finish(OpId id, Outcome&& outcome, TimePoint now) {
   for (TimerId* const timer : {&op.timers.deadline, &op.timers.wake, &op.timers.second}) env_.timers.cancel(*timer);
   stop_waiting(op);
   const bool writing = op.in_flight.any() && op.stage_effect() == Effect::write;
-  const CallId last_write = writing ? op.in_flight.first() : op.corrected;  // It takes over the operation's place.
+  CallId last_write = op.corrected.empty() ? CallId{} : op.corrected.back();  // It takes over the operation's place.
+  if (writing) last_write = op.in_flight.first();
   abandon_calls(op, outcome ? ErrorCode::cancelled : outcome.error().code, now);
   observer_.on_end(op, outcome, now);
   if (op.has_place() && last_write == CallId{})

@@ -340,7 +340,10 @@ class Session {
   void schedule_rechecks(Operation& write, TimePoint now);
   void start_recheck(Operation& write, TimePoint now);
   void on_recheck_end(const Operation& read, const Outcome& outcome, TimePoint now);
+  void set_recheck_timer(Operation& write, TimerKind kind, TimePoint at);
   void start_correction(Operation& write, TimePoint now);
+  void repeat_correction(Operation& write, TimePoint now);
+  void go_on_beside_write(Operation& write, WriteStep next, TimePoint now);
   void on_corrected_reply(const CallRecord& call, const Reply& reply, bool is_unknown, TimePoint now);
   void abandon_correction(const Operation& write, CallId last_write, TimePoint now);
   void end_rechecks(Operation& write, TimePoint now);

@@ -88,6 +88,8 @@ void Session::on_timer(const TimerToken& token, TimePoint now) {
       return start_recheck(operations_.at(OpId{token.subject}), now);
     case TimerKind::correction:
       return start_correction(operations_.at(OpId{token.subject}), now);
+    case TimerKind::correction_copy:
+      return repeat_correction(operations_.at(OpId{token.subject}), now);
     case TimerKind::slow_read:
       return on_slow_read(CallId{token.subject}, now);
     case TimerKind::cancel_call:

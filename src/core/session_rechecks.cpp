@@ -13,9 +13,15 @@ namespace norikv::core {
 void Session::schedule_rechecks(Operation& write, TimePoint now) {
   if (!write.write.needs_recheck(write_context(now))) return;
   end_rechecks(write, now);
+  if (const TimePoint at = now + server::correction_gap; write.write.may_repeat_correction(at))
+    return set_recheck_timer(write, TimerKind::correction_copy, at);
   if (write.request().only_client_checks()) start_recheck(write, now);
-  write.timers.recheck =
-      env_.timers.schedule(now + server::recheck_delay, {TimerKind::recheck, static_cast<std::uint64_t>(write.id())});
+  set_recheck_timer(write, TimerKind::recheck, now + server::recheck_delay);
+}
+
+void Session::set_recheck_timer(Operation& write, TimerKind kind, TimePoint at) {
+  env_.timers.cancel(write.timers.recheck);
+  write.timers.recheck = env_.timers.schedule(at, {kind, static_cast<std::uint64_t>(write.id())});
 }
 
 void Session::start_recheck(Operation& write, TimePoint now) {
@@ -40,32 +46,42 @@ void Session::on_recheck_end(const Operation& read, const Outcome& outcome, Time
   Operation& write = operations_.at(read.request().rechecks);
   const auto& found = std::get<std::optional<Entry>>(*outcome);
   const std::optional<TimePoint> at = write.write.on_recheck(write_context(now), found, read.request().submitted);
-  if (!at || !write.awaits_write()) return;
-  env_.timers.cancel(write.timers.recheck);
-  write.timers.recheck = env_.timers.schedule(*at, {TimerKind::correction, static_cast<std::uint64_t>(write.id())});
+  if (at && write.awaits_write()) set_recheck_timer(write, TimerKind::correction, *at);
+}
+
+void Session::start_correction(Operation& write, TimePoint now) {
+  if (!write.awaits_write() || calls_.at(write.in_flight.first()).cancelled) return;
+  if (std::optional<WriteStep> next = write.write.try_correct(write_context(now)))
+    go_on_beside_write(write, std::move(*next), now);
+}
+
+/// A copy that had to wait could come too late, and the operation would fail although its correction is on the way.
+void Session::repeat_correction(Operation& write, TimePoint now) {
+  if (!write.awaits_write()) return;
+  const CallRecord& call = calls_.at(write.in_flight.first());
+  const bool has_slot = calls_.has_slot(call.node, now) && !calls_.has_queue(call.node);
+  if (!call.cancelled && has_slot && may_send(write, now) && write.write.may_repeat_correction(now))
+    return go_on_beside_write(write, write.write.repeat_correction(), now);
+  set_recheck_timer(write, TimerKind::recheck, call.started + server::recheck_delay);
 }
 
 /// The operation leaves its write request running, and goes on as if that had been refused.
-void Session::start_correction(Operation& write, TimePoint now) {
-  if (!write.awaits_write() || calls_.at(write.in_flight.first()).cancelled) return;
-  std::optional<WriteStep> next = write.write.try_correct(write_context(now));
-  if (!next) return;
+void Session::go_on_beside_write(Operation& write, WriteStep next, TimePoint now) {
   end_rechecks(write, now);
-  write.corrected = write.in_flight.first();
+  const CallId earlier = write.corrected.emplace_back(write.in_flight.first());
   write.in_flight.clear();
-  CallRecord& first = calls_.at(write.corrected);
+  CallRecord& first = calls_.at(earlier);
   first.corrected_by = write.id();
   report_failed_attempt(write, first, ErrorCode::precondition_failed, now);
-  calls_.abandon(write.corrected, std::nullopt, write.request().deadline);
+  calls_.abandon(earlier, std::nullopt, write.request().deadline);
   write.set_reason(AttemptReason::retry);
-  execute(write, std::move(*next), now);
+  execute(write, std::move(next), now);
 }
 
 void Session::on_corrected_reply(const CallRecord& call, const Reply& reply, bool is_unknown, TimePoint now) {
   using Answer = Correction::Answer;
   Operation* const write = operations_.find(call.corrected_by);
-  if (write == nullptr || write->corrected != reply.id) return;
-  write->corrected = {};
+  if (write == nullptr || std::erase(write->corrected, reply.id) == 0) return;
   const Answer answer = reply.status == 0 ? Answer::acknowledged : Answer::refused;
   if (write->write.on_first_answer(write_context(now), call, is_unknown ? Answer::unknown : answer) &&
       !write->in_flight.any())
@@ -76,7 +92,7 @@ void Session::on_corrected_reply(const CallRecord& call, const Reply& reply, boo
 /// place.
 void Session::abandon_correction(const Operation& write, CallId last_write, TimePoint now) {
   if (!write.write.may_first_still_apply(now)) return;
-  if (write.corrected != CallId{}) calls_.cancel(write.corrected);
+  for (const CallId earlier : write.corrected) calls_.cancel(earlier);
   CallRecord& last = calls_.at(last_write);
   last.place = write.request().place();
   last.settles = true;

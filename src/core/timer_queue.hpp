@@ -15,6 +15,7 @@ enum class TimerKind : std::uint8_t {
   operation_second,  // sends a second request
   recheck,           // reads the key of a conditional write that is in flight
   correction,        // corrects such a write, whose key has another entry
+  correction_copy,   // sends that correction once more
   slow_read,         // a read has passed `attempt_timeout`
   cancel_call,       // a write request has outlived its operation for long enough
   loop_check,        // detects a blocked loop

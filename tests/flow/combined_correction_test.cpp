@@ -24,7 +24,7 @@ struct Overtaken : World {
         before = sent.empty() ? test::found("other", 2) : after;
         commit = now + 150ms;
       }
-      sent.push_back(seen.value);
+      if (sent.empty() || sent.back() != seen.value) sent.push_back(seen.value);  // A correction comes twice.
       after = test::found(seen.value, sent.size() + 2);
       return Service{commit - now, test::written(sent.size() + 2)};
     };

@@ -491,8 +491,7 @@ void Script::check_start(const core::Call& call, const OnWire& request) const {
       if (core::effect_of(other.method) == core::Effect::read || other.shard != request.shard ||
           wire::is_vector(other.method) != wire::is_vector(call.method))
         continue;
-      // A correction runs beside the write that it corrects, from which it differs in its condition.
-      if (other.about != request.about || (id != call.id && other.payload == call.payload)) ++writes;
+      if (other.about != request.about) ++writes;  // A correction and its copy run beside the write that they correct.
       exclusive = exclusive || wire::is_admin(other.method);
     }
     const std::uint32_t limit = exclusive ? 1 : options_.writes.in_flight_per_shard;

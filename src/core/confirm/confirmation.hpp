@@ -59,6 +59,8 @@ class Confirmation {
   void on_sent(const WriteContext& context);
   void on_recheck(const Confirmer& confirmer, const std::optional<Entry>& found);
   void on_unknown_outcome() { history_.has_unknown_outcome = true; }
+  /// The request is sent again while it is in flight.
+  void on_copy() { history_.has_copy = true; }
   /// Returns whether the write has to be read back. `stream`: the topology stream to the node.
   [[nodiscard]] bool on_acknowledged(const WriteContext& context, const CallRecord& call, Version version,
                                      std::optional<WatchId> stream);

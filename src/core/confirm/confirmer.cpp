@@ -31,7 +31,7 @@ std::optional<Before> inferred_before(const ShardOffset::Steady& known, Version 
 /// Whether the acknowledged version is that of the last attempt, in the log of the current leader. The answer to a
 /// known idempotency key has the version of an earlier write.
 bool has_own_version(const Request& request, const WriteHistory& write) {
-  return !request.user_idempotency_key && !write.has_unknown_outcome && !write.leader_changed;
+  return !request.user_idempotency_key && !write.has_unknown_outcome && !write.has_copy && !write.leader_changed;
 }
 
 ShardOffset::Sample sample_of(const WriteHistory& write, Version found) {

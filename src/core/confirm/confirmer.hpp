@@ -26,6 +26,7 @@ struct WriteHistory : WriteFacts {
   std::size_t node = 0;                       ///< The node that has acknowledged the write last.
   std::optional<WatchId> stream;              ///< The topology stream to that node, at that time.
   bool has_unknown_outcome = false;           ///< An attempt has failed, and may have been applied.
+  bool has_copy = false;                      ///< The request was sent twice, and the key may get either.
 };
 
 /// Describes a shard that drops writes, for errors and warnings.

@@ -105,8 +105,8 @@ class Operation {
     TimerId second;   ///< For a second request.
     TimerId recheck;  ///< Also for the correction that may follow.
   } timers;
-  CallId corrected{};          ///< The first write of its `Correction`, while that is in flight.
-  std::vector<OpId> rechecks;  ///< The reads that were started beside its latest write request.
+  std::vector<CallId> corrected{};  ///< The earlier writes of its `Correction` that are in flight.
+  std::vector<OpId> rechecks;       ///< The reads that were started beside its latest write request.
 
  private:
   Callback callback_;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -15,7 +16,8 @@ namespace norikv::core {
 /// correction is a second put, on the condition that the key still has that entry. It comes later in the same commit,
 /// so the first write is normally never visible.
 ///
-/// The server can lose or delay either of the two. This class says what is known about the first one. Pure.
+/// The server loses about one correction in twenty, so it is sent twice. The operation follows its latest request, and
+/// this class says what is known about the earlier ones. Pure.
 class Correction {
  public:
   struct FirstWrite {
@@ -23,22 +25,28 @@ class Correction {
     std::optional<Version> expected;
     TimePoint sent{};
   };
-  enum class Answer : std::uint8_t { acknowledged, refused, unknown };
+  enum class Answer : std::uint8_t { refused, acknowledged, unknown };
 
   Correction(FirstWrite first, Version other) : first_(std::move(first)), other_(other) {}
 
+  void on_repeated() {
+    is_repeated_ = true;
+    ++awaited_;
+  }
   /// `arrived`: when the answer came, at the earliest. `settled`: until when an unknown outcome can still change.
-  void on_first_answer(Answer answer, TimePoint arrived, TimePoint settled) {
-    answer_ = answer;
-    answered_ = arrived;
-    settled_ = settled;
+  void on_earlier_answer(Answer answer, TimePoint arrived, TimePoint settled) {
+    --awaited_;
+    answer_ = std::max(answer_, answer);
+    answered_ = std::max(answered_, arrived);
+    if (answer == Answer::acknowledged) acknowledged_ = std::min(acknowledged_.value_or(arrived), arrived);
+    if (answer == Answer::unknown) settled_ = settled;
   }
   /// `asked`: when the read-back was sent.
   void on_read_back(const std::optional<Entry>& found, TimePoint asked, Duration round_trip, TimePoint now) {
-    is_first_over_ = answer_ && answer_ != Answer::unknown && answered_ <= asked;
-    // Nobody can have built on the first write before the commit that follows its own.
-    const bool is_prompt = now - answered_ <= server::read_back_window &&
-                           answered_ - first_.sent - round_trip <= server::slowest_prompt_answer;
+    is_first_over_ = awaited_ == 0 && answer_ != Answer::unknown && answered_ <= asked;
+    // Nobody can have built on these writes before the commit that follows the first acknowledgement.
+    const bool is_prompt = acknowledged_ && now - *acknowledged_ <= server::read_back_window &&
+                           *acknowledged_ - first_.sent - round_trip <= server::slowest_prompt_answer;
     const bool is_other = found && found->version == other_;
     const bool is_first = found && found->value == wire::stored_by(*first_.payload).value;
     was_first_hidden_ = is_first_over_ && (answer_ == Answer::refused || is_other || (is_prompt && !is_first));
@@ -46,11 +54,10 @@ class Correction {
 
   [[nodiscard]] const FirstWrite& first() const { return first_; }
   [[nodiscard]] Version other() const { return other_; }
-  [[nodiscard]] bool awaits_first_answer() const { return !answer_; }
-  [[nodiscard]] bool was_first_refused() const { return answer_ == Answer::refused; }
-  [[nodiscard]] bool may_first_still_apply(TimePoint now) const {
-    return !answer_ || (answer_ == Answer::unknown && now < settled_);
-  }
+  [[nodiscard]] bool awaits_earlier_answer() const { return awaited_ > 0; }
+  [[nodiscard]] bool is_repeated() const { return is_repeated_; }
+  [[nodiscard]] bool was_first_refused() const { return awaited_ == 0 && answer_ == Answer::refused; }
+  [[nodiscard]] bool may_first_still_apply(TimePoint now) const { return awaited_ > 0 || now < settled_; }
   /// Whether the first write can't be applied after the read-back.
   [[nodiscard]] bool is_first_over() const { return is_first_over_; }
   /// Whether it has certainly never been visible, if the read-back does not show the correction.
@@ -61,9 +68,12 @@ class Correction {
  private:
   FirstWrite first_;
   Version other_;
-  std::optional<Answer> answer_;
-  TimePoint answered_{};
+  int awaited_ = 1;
+  Answer answer_ = Answer::refused;        // the one that permits the most effect
+  TimePoint answered_{};                   // the last
+  std::optional<TimePoint> acknowledged_;  // the first
   TimePoint settled_{};
+  bool is_repeated_ = false;
   bool is_first_over_ = false;
   bool was_first_hidden_ = false;
 };

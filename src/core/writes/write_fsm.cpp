@@ -158,8 +158,8 @@ WriteStep WriteFsm::on_answer(const WriteContext& context, const CallRecord& cal
                                    context.confirmer.earliest_arrival(call, context.now) - call.started);
   if (!confirmation_.on_acknowledged(context, call, version, stream) && !correction_) return succeed(version);
   enter(Stage::read_back);
-  return step::Send{correction_ && correction_->awaits_first_answer() ? std::optional{request_.deadline}
-                                                                      : std::nullopt};
+  return step::Send{correction_ && correction_->awaits_earlier_answer() ? std::optional{request_.deadline}
+                                                                        : std::nullopt};
 }
 
 // --- 4. the read-back ---
@@ -280,6 +280,17 @@ std::optional<WriteStep> WriteFsm::try_correct(const WriteContext& context) {
   return restore(other, request_.has_idempotency_key ? context.env.random.token() : std::string{});
 }
 
+bool WriteFsm::may_repeat_correction(TimePoint at) const {
+  return correction_ && !correction_->is_repeated() && at + server::correction_gap <= corrects_until_;
+}
+
+/// Either copy may end up in the key, so the read-back goes by the value.
+step::Send WriteFsm::repeat_correction() {
+  correction_->on_repeated();
+  confirmation_.on_copy();
+  return enter(Stage::request);
+}
+
 /// A read does not report the time to live, so the restored entry has none.
 step::Send WriteFsm::restore(const Entry& other, std::string_view idempotency_key) {
   correction_->restores = true;
@@ -288,9 +299,9 @@ step::Send WriteFsm::restore(const Entry& other, std::string_view idempotency_ke
 }
 
 bool WriteFsm::on_first_answer(const WriteContext& context, const CallRecord& call, Correction::Answer answer) {
-  correction_->on_first_answer(answer, context.confirmer.earliest_arrival(call, context.now),
-                               context.now + context.env.options.writes.lane_settle);
-  return stage_ == Stage::read_back;
+  correction_->on_earlier_answer(answer, context.confirmer.earliest_arrival(call, context.now),
+                                 context.now + context.env.options.writes.lane_settle);
+  return stage_ == Stage::read_back && !correction_->awaits_earlier_answer();
 }
 
 /// If neither write has been visible, they count as one that has met a conflict. Otherwise no round may follow, because

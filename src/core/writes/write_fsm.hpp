@@ -82,8 +82,11 @@ class WriteFsm {
   /// `asked`: when the recheck was started. Returns when to call `try_correct`, if the write has no answer by then.
   [[nodiscard]] std::optional<TimePoint> on_recheck(const WriteContext& context, const std::optional<Entry>& found,
                                                     TimePoint asked);
-  /// With a step, the request in flight becomes the first write of a correction, and `on_first_answer` must follow.
+  /// With a step, the request in flight becomes an earlier write of a correction, and `on_first_answer` must follow.
   [[nodiscard]] std::optional<WriteStep> try_correct(const WriteContext& context);
+  [[nodiscard]] bool may_repeat_correction(TimePoint at) const;
+  /// The copy in flight becomes an earlier write too. Requires `may_repeat_correction`.
+  [[nodiscard]] step::Send repeat_correction();
   /// Returns whether the write has been waiting for this answer.
   [[nodiscard]] bool on_first_answer(const WriteContext& context, const CallRecord& call, Correction::Answer answer);
   /// `stream`: the topology stream to the node.

@@ -41,8 +41,16 @@ struct Race : Led<> {
     read(found("old", 3));
     return submitted;
   }
-  /// It must require the other entry's version.
+  /// Refuses the first copy, and returns the second.
   OnWire expect_correction(const std::string& value) {
+    const OnWire first_copy = expect_copy(value);
+    wait(12ms);
+    OnWire second_copy = expect_copy(value);
+    answer(first_copy, status(9, "Version mismatch"));
+    return second_copy;
+  }
+  /// It must require the other entry's version.
+  OnWire expect_copy(const std::string& value) {
     while (quiet() && now() < first.started + 150ms) wait(1ms);
     OnWire correction = expect(a_put);
     v1::PutRequest request;
@@ -94,6 +102,24 @@ TEST_CASE("An update runs its function on the value that it is about to overwrit
   CHECK((update.updated()->stored && update.updated()->rounds == 2 && update.updated()->version == Version{0, 6}));
   CHECK(script.seen == std::vector<std::string>{"old", "other"});
   CHECK((script.detected() == 1 && script.repaired() == 1));
+}
+
+TEST_CASE("An update succeeds whichever copy of its correction the server has lost") {
+  Race script;
+  const auto update = script.start_update();
+  script.recheck();
+  const OnWire first_copy = script.expect_copy("other+");
+  script.wait(12ms);
+  const OnWire second_copy = script.expect_copy("other+");
+  script.await_commit();
+  script.answer(script.first, written(5));
+  script.answer(second_copy, written(7));
+  REQUIRE(script.quiet());
+  script.answer(first_copy, written(6));
+  const std::uint64_t stored = GENERATE(6U, 7U);
+  script.read(found("other+", stored));
+  REQUIRE(update.succeeded());
+  CHECK((update.updated()->version == Version{0, stored} && update.updated()->rounds == 2));
 }
 
 TEST_CASE("A put with a condition restores the other value, without its own TTL, and fails") {
@@ -292,7 +318,7 @@ TEST_CASE("A correction that has to wait for a slot until shortly before the com
   script.wait(17ms + waits);
   script.answer(busy, missing());
   if (waits == 63ms)
-    script.expect_correction("other");
+    script.expect_copy("other");
   else
     CHECK((is_uncorrected(put) && script.quiet()));
 }

@@ -24,8 +24,10 @@ std::vector<ObservedRequest> take_from(std::vector<ObservedRequest>& requests, s
   return taken;
 }
 
-/// The write request before the latest one.
-const ObservedRequest& corrected_write(const ObservedOperation& operation) { return *(operation.latest_write() - 1); }
+/// The first copy of the correction that is the latest write.
+const ObservedRequest& first_copy(const ObservedOperation& operation) {
+  return *(operation.latest_write() - (operation.latest_write()->is_copy ? 1 : 0));
+}
 
 /// Whether the function of an update has run for a correction that was not sent.
 bool has_only_decided(const ObservedOperation& operation) {
@@ -52,6 +54,15 @@ void Guarantees::check_correction(const ObservedOperation& operation, const Obse
   const bool updates = operation.looks == Looks::update && operation.rounds.back().stored;
   if (correction.value != (updates ? *operation.rounds.back().stored : base) || (!updates && correction.ttl))
     fail("correction", operation, "its correction stores something else than it should");
+}
+
+void Guarantees::check_copy(const ObservedOperation& operation, const ObservedRequest& copy) const {
+  const ObservedRequest& correction = operation.requests.back();
+  if (correction.is_copy) fail("correction", operation, "its correction is sent more than twice");
+  if (copy.value != correction.value || copy.if_match != correction.if_match || copy.ttl != correction.ttl)
+    fail("correction", operation, "the two copies of its correction differ");
+  if (copy.started > (&correction - 1)->started + time_for_correction)
+    fail("correction", operation, "the copy of its correction is sent too late");
 }
 
 bool Guarantees::has_rounds_left(const ObservedOperation& operation) const {
@@ -96,8 +107,8 @@ void Guarantees::separate_corrections() {
       senders_.push_back(sender);
       continue;
     }
-    const ObservedRequest& first = last->corrects ? corrected_write(*sender) : *last;
-    const std::uint64_t begins = last->corrects ? last->sent : UINT64_MAX;
+    const ObservedRequest& first = last->corrects ? *(&first_copy(*sender) - 1) : *last;
+    const std::uint64_t begins = last->corrects ? first_copy(*sender).sent : UINT64_MAX;
     Corrected& corrected = corrected_.emplace_back(Corrected{*sender, *sender});
     ObservedOperation& write = corrected.write;
     ObservedOperation& correction = corrected.correction;

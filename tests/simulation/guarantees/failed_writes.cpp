@@ -27,7 +27,7 @@ void Guarantees::check_idempotency_key(const ObservedOperation& operation, const
   const bool again = earlier != nullptr && !write.corrects && earlier->value == write.value && !earlier->succeeded();
   if (again && key != earlier->idempotency_key)
     fail("idempotency-key", operation, "it is repeated after an unknown outcome, under another key");
-  if (write.corrects && key == earlier->idempotency_key)
+  if (write.corrects && !write.is_copy && key == earlier->idempotency_key)
     fail("idempotency-key", operation, "its correction has the key of the write that it corrects");
   const bool used = std::ranges::any_of(
       operation.requests, [&](const ObservedRequest& each) { return each.succeeded() && each.idempotency_key == key; });
@@ -48,7 +48,7 @@ void Guarantees::check_applied(const ObservedOperation& operation) const {
     if (!write.server->took_effect()) continue;
     ++seen;
     values.insert(write.value);
-    if (write.succeeded() && &write != operation.latest_write() && !operation.repeatable)
+    if (write.succeeded() && &write != operation.latest_write() && !operation.repeatable && !write.corrects)
       fail("repeated-after-success", operation, "it was acknowledged and took effect, and was sent again");
   }
   if (values.size() > 1) fail("applied-twice", operation, "two rounds of one update were applied");

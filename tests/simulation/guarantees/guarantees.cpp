@@ -124,8 +124,12 @@ const ObservedOperation* Guarantees::sent(const core::Call& call, std::size_t no
     request.server->clock = [this] { return agenda_.stamp(); };
     request.if_match = content->write.if_match;
     request.ttl = content->write.ttl;
-    request.corrects = operation->recheck_that_found(request.if_match) != nullptr;
-    if (request.corrects) check_correction(*operation, request);
+    request.is_copy = operation->is_writing() && operation->requests.back().corrects;
+    request.corrects = request.is_copy || operation->recheck_that_found(request.if_match) != nullptr;
+    if (request.is_copy)
+      check_copy(*operation, request);
+    else if (request.corrects)
+      check_correction(*operation, request);
     if (operation->role == Role::group && request.value != operation->value && !request.corrects)
       fail("combined", *operation, "its group sends another value than that of its last member");
     if (!request.corrects) check_retry(*operation);

@@ -151,6 +151,7 @@ class Guarantees {
     ObservedOperation correction;  // It has no requests if only the function of an update has run.
     Value base = missing;          // The value that the correction has restored or updated.
   };
+  void check_copy(const ObservedOperation& operation, const ObservedRequest& copy) const;
   void check_correction(const ObservedOperation& operation, const ObservedRequest& correction) const;
   [[nodiscard]] bool has_rounds_left(const ObservedOperation& operation) const;
   void check_correction_was_tried(const ObservedOperation& operation) const;

@@ -72,6 +72,7 @@ struct ObservedRequest {
   std::optional<Version> if_match;  ///< Of a write.
   std::optional<Duration> ttl;      ///< Of a write.
   bool corrects = false;            ///< A write that is meant to replace the previous one within their commit.
+  bool is_copy = false;             ///< It repeats a correction that is still in flight.
 
   [[nodiscard]] bool is_write() const { return writes(method); }
   [[nodiscard]] bool succeeded() const { return ended && meaning.success(); }
