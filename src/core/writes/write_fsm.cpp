@@ -326,6 +326,7 @@ bool WriteFsm::is_correction_needless() const {
 /// Neither write has had an effect.
 WriteStep WriteFsm::withdraw_correction(const WriteContext& context, std::optional<Version> found) {
   request_.expected = std::exchange(correction_, nullptr)->first().expected;
+  confirmation_.forget_attempts();
   return on_conflict(context, found);
 }
 

@@ -122,6 +122,22 @@ TEST_CASE("An update succeeds whichever copy of its correction the server has lo
   CHECK((update.updated()->version == Version{0, stored} && update.updated()->rounds == 2));
 }
 
+TEST_CASE("No round follows a first copy that others may have built on") {
+  Race script;
+  const auto update = script.start_update();
+  script.recheck();
+  const OnWire first_copy = script.expect_copy("other+");
+  script.wait(12ms);
+  const OnWire second_copy = script.expect_copy("other+");
+  script.await_commit();
+  script.answer(script.first, status(9, "Version mismatch"));
+  script.answer(first_copy, written(5));
+  script.wait(100ms);
+  script.answer(second_copy, written(6));
+  script.read(found("other+third", 7));
+  CHECK((is_uncorrected(update) && script.seen.size() == 2));
+}
+
 TEST_CASE("A put with a condition restores the other value, without its own TTL, and fails") {
   const bool is_absent = GENERATE(false, true);
   Race script;

@@ -48,7 +48,8 @@ void Guarantees::check_applied(const ObservedOperation& operation) const {
     if (!write.server->took_effect()) continue;
     ++seen;
     values.insert(write.value);
-    if (write.succeeded() && &write != operation.latest_write() && !operation.repeatable && !write.corrects)
+    const bool is_copied = &write + 1 == operation.latest_write() && operation.latest_write()->is_copy;
+    if (write.succeeded() && &write != operation.latest_write() && !operation.repeatable && !is_copied)
       fail("repeated-after-success", operation, "it was acknowledged and took effect, and was sent again");
   }
   if (values.size() > 1) fail("applied-twice", operation, "two rounds of one update were applied");
