@@ -227,7 +227,7 @@ Error Bulk::explain_stall(std::uint32_t shard, TimePoint now) const {
   std::optional<core::OpId> witness = session.oldest_operation(shard);
   const auto running = std::ranges::find_if(entries_, [](const Item& item) { return item.operation.has_value(); });
   if (!witness && running != entries_.end()) witness = session.oldest_operation(running->demand.shard);
-  const Error plain = util::make_error(ErrorCode::deadline_exceeded, "out of time");
+  Error plain = util::make_error(ErrorCode::deadline_exceeded, "out of time");
   if (!witness && tally_.listed() == 0) return plain;
   const Error seen = witness ? *session.error_so_far(*witness, plain.code, plain.message, now) : tally_.last_error();
   // What has become of another conditional write, or of the writes of another shard, does not explain this stall.
