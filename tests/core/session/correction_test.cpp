@@ -1,4 +1,5 @@
 #include <set>
+#include <utility>
 
 #include "norikv.pb.h"
 #include "support/session_script.hpp"
@@ -43,11 +44,14 @@ struct Race : Led<> {
   }
   /// Refuses the first copy, and returns the second.
   OnWire expect_correction(const std::string& value) {
-    const OnWire first_copy = expect_copy(value);
+    const std::pair<OnWire, OnWire> copies = expect_copies(value);
+    answer(copies.first, status(9, "Version mismatch"));
+    return copies.second;
+  }
+  std::pair<OnWire, OnWire> expect_copies(const std::string& value) {
+    OnWire first_copy = expect_copy(value);
     wait(12ms);
-    OnWire second_copy = expect_copy(value);
-    answer(first_copy, status(9, "Version mismatch"));
-    return second_copy;
+    return {std::move(first_copy), expect_copy(value)};
   }
   /// It must require the other entry's version.
   OnWire expect_copy(const std::string& value) {
@@ -108,9 +112,7 @@ TEST_CASE("An update succeeds whichever copy of its correction the server has lo
   Race script;
   const auto update = script.start_update();
   script.recheck();
-  const OnWire first_copy = script.expect_copy("other+");
-  script.wait(12ms);
-  const OnWire second_copy = script.expect_copy("other+");
+  const auto [first_copy, second_copy] = script.expect_copies("other+");
   script.await_commit();
   script.answer(script.first, written(5));
   script.answer(second_copy, written(7));
@@ -126,9 +128,7 @@ TEST_CASE("No round follows a first copy that others may have built on") {
   Race script;
   const auto update = script.start_update();
   script.recheck();
-  const OnWire first_copy = script.expect_copy("other+");
-  script.wait(12ms);
-  const OnWire second_copy = script.expect_copy("other+");
+  const auto [first_copy, second_copy] = script.expect_copies("other+");
   script.await_commit();
   script.answer(script.first, status(9, "Version mismatch"));
   script.answer(first_copy, written(5));
