@@ -83,7 +83,7 @@ void Session::on_corrected_reply(const CallRecord& call, const Reply& reply, boo
   Operation* const write = operations_.find(call.corrected_by);
   if (write == nullptr || std::erase(write->corrected, reply.id) == 0) return;
   const Answer answer = reply.status == 0 ? Answer::acknowledged : Answer::refused;
-  if (write->write.on_first_answer(write_context(now), call, is_unknown ? Answer::unknown : answer) &&
+  if (write->write.on_earlier_answer(write_context(now), call, is_unknown ? Answer::unknown : answer) &&
       !write->in_flight.any())
     operations_.resume(*write);
 }
@@ -91,7 +91,7 @@ void Session::on_corrected_reply(const CallRecord& call, const Reply& reply, boo
 /// The operation has ended. The key's next write must wait for both of its writes, of which only one can hold the
 /// place.
 void Session::abandon_correction(const Operation& write, CallId last_write, TimePoint now) {
-  if (!write.write.may_first_still_apply(now)) return;
+  if (!write.write.may_earlier_write_apply(now)) return;
   for (const CallId earlier : write.corrected) calls_.cancel(earlier);
   CallRecord& last = calls_.at(last_write);
   last.place = write.request().place();

@@ -66,6 +66,14 @@ bool has_failed(const core::Completion& end, ErrorCode code) {
   return !end.outcome && end.outcome.error().code == code;
 }
 
+bool reports_overwrite(const core::Completion& end) {
+  return has_failed(end, ErrorCode::precondition_failed) && end.outcome.error().cause == ErrorCause::concurrent_write;
+}
+
+bool reports_restore(const core::Completion& end) {
+  return reports_overwrite(end) && end.outcome.error().message.contains("the other value is back");
+}
+
 /// Turns the error of a put or a remove into a success.
 void succeed(core::Completion& end) {
   if (std::holds_alternative<PutCallback>(end.callback) || std::holds_alternative<RemoveCallback>(end.callback))
@@ -274,8 +282,11 @@ constexpr Mutation all[] = {
      [](Mutation::Actions& actions, Mutant& mutant) { refuse_calls(actions, mutant, is_recheck); }},
     {"a conditional write succeeds whatever its rechecks have found", "conditions",
      [](core::Completion& end) {
-       if (has_failed(end, ErrorCode::precondition_failed) && end.outcome.error().cause == ErrorCause::concurrent_write)
-         succeed(end);
+       if (reports_overwrite(end) && !reports_restore(end)) succeed(end);
+     }},
+    {"a put succeeds although it has restored the other value", "conditions",
+     [](core::Completion& end) {
+       if (reports_restore(end)) succeed(end);
      }},
     {"a conditional write is not corrected", "conditions",
      [](Mutation::Actions& actions, Mutant& mutant) { refuse_calls(actions, mutant, is_correction); }},

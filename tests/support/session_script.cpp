@@ -487,11 +487,14 @@ void Script::check_start(const core::Call& call, const OnWire& request) const {
     REQUIRE(call.method == state.method);
     std::uint32_t writes = 0;
     bool exclusive = wire::is_admin(call.method);
+    // A correction and its copy run beside the write that they correct.
+    v1::PutRequest put;
+    const bool may_be_correction = call.method == a_put && put.ParseFromString(*call.payload) && put.has_if_match();
     for (const auto& [id, other] : on_wire_) {
       if (core::effect_of(other.method) == core::Effect::read || other.shard != request.shard ||
           wire::is_vector(other.method) != wire::is_vector(call.method))
         continue;
-      if (other.about != request.about) ++writes;  // A correction and its copy run beside the write that they correct.
+      if (other.about != request.about || !may_be_correction) ++writes;
       exclusive = exclusive || wire::is_admin(other.method);
     }
     const std::uint32_t limit = exclusive ? 1 : options_.writes.in_flight_per_shard;

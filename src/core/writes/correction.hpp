@@ -57,7 +57,7 @@ class Correction {
   [[nodiscard]] bool awaits_earlier_answer() const { return awaited_ > 0; }
   [[nodiscard]] bool is_repeated() const { return is_repeated_; }
   [[nodiscard]] bool was_first_refused() const { return awaited_ == 0 && answer_ == Answer::refused; }
-  [[nodiscard]] bool may_first_still_apply(TimePoint now) const { return awaited_ > 0 || now < settled_; }
+  [[nodiscard]] bool may_earlier_write_apply(TimePoint now) const { return awaited_ > 0 || now < settled_; }
   /// Whether the first write can't be applied after the read-back.
   [[nodiscard]] bool is_first_over() const { return is_first_over_; }
   /// Whether it has certainly never been visible, if the read-back does not show the correction.

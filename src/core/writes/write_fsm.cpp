@@ -298,7 +298,7 @@ step::Send WriteFsm::restore(const Entry& other, std::string_view idempotency_ke
   return enter(Stage::request);
 }
 
-bool WriteFsm::on_first_answer(const WriteContext& context, const CallRecord& call, Correction::Answer answer) {
+bool WriteFsm::on_earlier_answer(const WriteContext& context, const CallRecord& call, Correction::Answer answer) {
   correction_->on_earlier_answer(answer, context.confirmer.earliest_arrival(call, context.now),
                                  context.now + context.env.options.writes.lane_settle);
   return stage_ == Stage::read_back && !correction_->awaits_earlier_answer();

@@ -82,13 +82,13 @@ class WriteFsm {
   /// `asked`: when the recheck was started. Returns when to call `try_correct`, if the write has no answer by then.
   [[nodiscard]] std::optional<TimePoint> on_recheck(const WriteContext& context, const std::optional<Entry>& found,
                                                     TimePoint asked);
-  /// With a step, the request in flight becomes an earlier write of a correction, and `on_first_answer` must follow.
+  /// With a step, the request in flight becomes an earlier write of a correction, and `on_earlier_answer` must follow.
   [[nodiscard]] std::optional<WriteStep> try_correct(const WriteContext& context);
   [[nodiscard]] bool may_repeat_correction(TimePoint at) const;
   /// The copy in flight becomes an earlier write too. Requires `may_repeat_correction`.
   [[nodiscard]] step::Send repeat_correction();
   /// Returns whether the write has been waiting for this answer.
-  [[nodiscard]] bool on_first_answer(const WriteContext& context, const CallRecord& call, Correction::Answer answer);
+  [[nodiscard]] bool on_earlier_answer(const WriteContext& context, const CallRecord& call, Correction::Answer answer);
   /// `stream`: the topology stream to the node.
   [[nodiscard]] WriteStep on_answer(const WriteContext& context, const CallRecord& call, Success answer,
                                     std::optional<WatchId> stream);
@@ -114,10 +114,12 @@ class WriteFsm {
   /// Overrides the payload's idempotency key, unless empty.
   [[nodiscard]] const std::string& idempotency_key() const { return idempotency_key_; }
   /// Whether the server may yet apply an attempt that has failed.
-  [[nodiscard]] bool may_still_apply(TimePoint now) const { return now < applies_until_ || may_first_still_apply(now); }
-  /// The same for the first write of a correction.
-  [[nodiscard]] bool may_first_still_apply(TimePoint now) const {
-    return correction_ && correction_->may_first_still_apply(now);
+  [[nodiscard]] bool may_still_apply(TimePoint now) const {
+    return now < applies_until_ || may_earlier_write_apply(now);
+  }
+  /// The same for the earlier writes of a correction.
+  [[nodiscard]] bool may_earlier_write_apply(TimePoint now) const {
+    return correction_ && correction_->may_earlier_write_apply(now);
   }
   /// What is known about the write for its error, however it ends.
   [[nodiscard]] WriteSummary summary() const;

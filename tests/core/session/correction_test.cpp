@@ -124,6 +124,34 @@ TEST_CASE("An update succeeds whichever copy of its correction the server has lo
   CHECK((update.updated()->version == Version{0, stored} && update.updated()->rounds == 2));
 }
 
+TEST_CASE("No round follows a refused second copy, because the first one may be stored") {
+  Race script;
+  const auto update = script.start_update();
+  script.recheck();
+  const auto [first_copy, second_copy] = script.expect_copies("other+");
+  script.answer(script.first, status(9, "Version mismatch"));
+  if (GENERATE(false, true)) script.answer(first_copy, written(5));
+  script.answer(second_copy, status(9, "Version mismatch"));
+  CHECK((is_uncorrected(update) && script.seen.size() == 2));
+}
+
+TEST_CASE("The key's next write waits for all three writes of a cancelled operation") {
+  Race script;
+  const auto update = script.start_update();
+  script.recheck();
+  const auto [first_copy, second_copy] = script.expect_copies("other+");
+  script.put(0, {.expected = Version{0, 7}});
+  script.cancel(update);
+  CHECK((update.failed_with(ErrorCode::cancelled) && update.error().maybe_applied));
+  script.answer(script.first, status(1));
+  script.answer(first_copy, status(1));
+  script.answer(second_copy, written(7));
+  script.wait(WriteOptions{}.lane_settle - 1ms);
+  CHECK(script.quiet());
+  script.wait(1ms);
+  CHECK_FALSE(script.quiet());
+}
+
 TEST_CASE("No round follows a first copy that others may have built on") {
   Race script;
   const auto update = script.start_update();
