@@ -14,7 +14,6 @@
 #include <norikv/coro_events.hpp>
 #include <norikv/coro_task.hpp>
 #include <norikv/detail/awaiter.hpp>
-#include <norikv/detail/given.hpp>
 #include <norikv/vectors.hpp>
 
 /// Coroutine API: `Result<Written> written = co_await coro::put(client, "key", "value");`. Arguments, results and
@@ -29,10 +28,6 @@
 ///   the loop's thread, or while the loop does not run.
 /// - When the scope in an operation's options ends, the coroutine resumes with `cancelled`. To end a coroutine
 ///   with its object, keep its `Task` as a member. Catch exceptions inside such a task, because nobody awaits it.
-/// - Before version 13 g++ destroys temporaries twice in such expressions (GCC bug 99576). There options, lists of keys
-///   and functions with captured objects have to be variables. As arguments of the functions in this header, such
-///   temporaries do not compile. Others compile and can crash, such as the function of an operator like `filter`. So
-///   make the events a variable: `Events events{source.filter(...)};`, and then `co_await events.next()`.
 namespace norikv::coro {
 
 /// An operation that has not started yet. `co_await` starts it and yields an `Outcome`.
@@ -65,10 +60,8 @@ template <class Outcome, class Submit>
 }  // namespace detail
 
 /// Await it on the loop's thread, or while the loop does not run. Cancelled like `wait_ready`.
-[[nodiscard]] inline auto connect(uv_loop_s* loop, detail::Given<ClientOptions> options,
-                                  detail::Given<ConnectOptions> how = {}) {
-  return detail::operation<Result<Client>>([loop, options = ClientOptions(std::move(options)),
-                                            how = ConnectOptions(std::move(how)),
+[[nodiscard]] inline auto connect(uv_loop_s* loop, ClientOptions options, ConnectOptions how = {}) {
+  return detail::operation<Result<Client>>([loop, options = std::move(options), how = std::move(how),
                                             scope = std::optional<Scope>{}](auto callback) mutable {
     if (!how.scope) how.scope = scope.emplace();
     Client::connect(loop, std::move(options), how, std::move(callback));
@@ -76,97 +69,90 @@ template <class Outcome, class Submit>
   });
 }
 
-[[nodiscard]] inline auto put(Client& client, std::string_view key, std::string_view value,
-                              detail::Given<PutOptions> options = {}) {
+[[nodiscard]] inline auto put(Client& client, std::string_view key, std::string_view value, PutOptions options = {}) {
   return detail::operation<Result<Written>>([&client, key = std::string{key}, value = std::string{value},
-                                             options = PutOptions(std::move(options))](auto callback) mutable {
+                                             options = std::move(options)](auto callback) mutable {
     return client.put(key, value, std::move(options), std::move(callback));
   });
 }
 
-[[nodiscard]] inline auto get(Client& client, std::string_view key, detail::Given<GetOptions> options = {}) {
+[[nodiscard]] inline auto get(Client& client, std::string_view key, GetOptions options = {}) {
   return detail::operation<Result<std::optional<Entry>>>(
-      [&client, key = std::string{key}, options = GetOptions(std::move(options))](auto callback) mutable {
+      [&client, key = std::string{key}, options = std::move(options)](auto callback) mutable {
         return client.get(key, std::move(options), std::move(callback));
       });
 }
 
 /// Yields one result per key.
-[[nodiscard]] inline auto get_many(Client& client, const Keys& keys, detail::Given<GetOptions> options = {}) {
+[[nodiscard]] inline auto get_many(Client& client, const Keys& keys, GetOptions options = {}) {
   return detail::operation<std::vector<Result<std::optional<Entry>>>>(
-      [&client, keys = std::vector<std::string>(keys.begin(), keys.end()), options = GetOptions(std::move(options))](
+      [&client, keys = std::vector<std::string>(keys.begin(), keys.end()), options = std::move(options)](
           auto callback) mutable { return client.get_many(keys, std::move(options), std::move(callback)); },
       keys.size());
 }
 
-[[nodiscard]] inline auto remove(Client& client, std::string_view key, detail::Given<RemoveOptions> options = {}) {
+[[nodiscard]] inline auto remove(Client& client, std::string_view key, RemoveOptions options = {}) {
   return detail::operation<Result<Removed>>(
-      [&client, key = std::string{key}, options = RemoveOptions(std::move(options))](auto callback) mutable {
+      [&client, key = std::string{key}, options = std::move(options)](auto callback) mutable {
         return client.remove(key, std::move(options), std::move(callback));
       });
 }
 
-[[nodiscard]] inline auto put_many(Client& client, detail::GivenSource<KeyValue> entries,
-                                   detail::Given<BulkOptions> options = {}) {
-  return detail::operation<BulkResult>([&client, entries = EntrySource(std::move(entries)),
-                                        options = BulkOptions(std::move(options))](auto callback) mutable {
-    return client.put_many(std::move(entries), std::move(options), std::move(callback));
-  });
+[[nodiscard]] inline auto put_many(Client& client, EntrySource entries, BulkOptions options = {}) {
+  return detail::operation<BulkResult>(
+      [&client, entries = std::move(entries), options = std::move(options)](auto callback) mutable {
+        return client.put_many(std::move(entries), std::move(options), std::move(callback));
+      });
 }
 
-[[nodiscard]] inline auto remove_many(Client& client, detail::GivenSource<std::string> keys,
-                                      detail::Given<BulkOptions> options = {}) {
+[[nodiscard]] inline auto remove_many(Client& client, KeySource keys, BulkOptions options = {}) {
   return detail::operation<BulkResult>(
-      [&client, keys = KeySource(std::move(keys)), options = BulkOptions(std::move(options))](auto callback) mutable {
+      [&client, keys = std::move(keys), options = std::move(options)](auto callback) mutable {
         return client.remove_many(std::move(keys), std::move(options), std::move(callback));
       });
 }
 
-[[nodiscard]] inline auto update(Client& client, std::string_view key, detail::Given<UpdateOptions> options,
-                                 detail::GivenFunction function) {
-  return detail::operation<Result<Updated>>([&client, key = std::string{key},
-                                             options = UpdateOptions(std::move(options)),
-                                             function = UpdateFunction(std::move(function))](auto callback) mutable {
+[[nodiscard]] inline auto update(Client& client, std::string_view key, UpdateOptions options, UpdateFunction function) {
+  return detail::operation<Result<Updated>>([&client, key = std::string{key}, options = std::move(options),
+                                             function = std::move(function)](auto callback) mutable {
     return client.update(key, std::move(options), std::move(function), std::move(callback));
   });
 }
-[[nodiscard]] inline auto update(Client& client, std::string_view key, detail::GivenFunction function) {
+[[nodiscard]] inline auto update(Client& client, std::string_view key, UpdateFunction function) {
   return update(client, key, {}, std::move(function));
 }
 
 /// Destroying the coroutine cancels the wait, unless the options name a scope: then only ending that scope does. It
 /// allocates more than its callback version, because it needs a scope for cancellation.
-[[nodiscard]] inline auto wait_ready(Client& client, detail::Given<ReadyOptions> options = {}) {
+[[nodiscard]] inline auto wait_ready(Client& client, ReadyOptions options = {}) {
   return detail::operation<Result<void>>(
-      [&client, options = ReadyOptions(std::move(options)), scope = std::optional<Scope>{}](auto callback) mutable {
+      [&client, options = std::move(options), scope = std::optional<Scope>{}](auto callback) mutable {
         if (!options.scope) options.scope = scope.emplace();  // wait_ready returns no handle to cancel
         client.wait_ready(std::move(options), std::move(callback));
         return Operation{};
       });
 }
 
-[[nodiscard]] inline auto when_room(Client& client, std::size_t operations, detail::Given<ScopeOptions> options) {
-  return detail::operation<Result<void>>(
-      [&client, operations, options = ScopeOptions(std::move(options))](auto callback) mutable {
-        client.when_room(operations, std::move(options), std::move(callback));
-        return Operation{};
-      });
+[[nodiscard]] inline auto when_room(Client& client, std::size_t operations, ScopeOptions options) {
+  return detail::operation<Result<void>>([&client, operations, options = std::move(options)](auto callback) mutable {
+    client.when_room(operations, std::move(options), std::move(callback));
+    return Operation{};
+  });
 }
 [[nodiscard]] inline auto when_room(Client& client, std::size_t operations) {
   return when_room(client, operations, {});
 }
 
 /// See `Client::sleep`. A loop that waits with it must end at an error, because a closed client does not wait.
-[[nodiscard]] inline auto sleep(Client& client, Duration duration, detail::Given<ScopeOptions> options = {}) {
-  return detail::operation<Result<void>>(
-      [&client, duration, options = ScopeOptions(std::move(options))](auto callback) mutable {
-        return client.sleep(duration, std::move(options), std::move(callback));
-      });
+[[nodiscard]] inline auto sleep(Client& client, Duration duration, ScopeOptions options = {}) {
+  return detail::operation<Result<void>>([&client, duration, options = std::move(options)](auto callback) mutable {
+    return client.sleep(duration, std::move(options), std::move(callback));
+  });
 }
 
 /// Succeeds unless its scope ends.
-[[nodiscard]] inline auto drain(Client& client, detail::Given<ScopeOptions> options) {
-  return detail::operation<Result<void>>([&client, options = ScopeOptions(std::move(options))](auto callback) mutable {
+[[nodiscard]] inline auto drain(Client& client, ScopeOptions options) {
+  return detail::operation<Result<void>>([&client, options = std::move(options)](auto callback) mutable {
     client.drain(std::move(options), [callback = std::move(callback)]() mutable { callback({}); });
     return Operation{};
   });
@@ -185,69 +171,65 @@ template <class Outcome, class Submit>
 // --- `Client::vectors()` ---
 
 [[nodiscard]] inline auto create_index(Vectors vectors, std::string_view name, VectorIndex index,
-                                       detail::Given<VectorWriteOptions> options = {}) {
-  return detail::operation<Result<IndexCreated>>(
-      [vectors = std::move(vectors), name = std::string{name}, index,
-       options = VectorWriteOptions(std::move(options))](auto callback) mutable {
-        return vectors.create_index(name, index, std::move(options), std::move(callback));
-      });
+                                       VectorWriteOptions options = {}) {
+  return detail::operation<Result<IndexCreated>>([vectors = std::move(vectors), name = std::string{name}, index,
+                                                  options = std::move(options)](auto callback) mutable {
+    return vectors.create_index(name, index, std::move(options), std::move(callback));
+  });
 }
 
-[[nodiscard]] inline auto drop_index(Vectors vectors, std::string_view name,
-                                     detail::Given<VectorWriteOptions> options = {}) {
+[[nodiscard]] inline auto drop_index(Vectors vectors, std::string_view name, VectorWriteOptions options = {}) {
   return detail::operation<Result<IndexDropped>>(
-      [vectors = std::move(vectors), name = std::string{name}, options = VectorWriteOptions(std::move(options))](
-          auto callback) mutable { return vectors.drop_index(name, std::move(options), std::move(callback)); });
+      [vectors = std::move(vectors), name = std::string{name}, options = std::move(options)](auto callback) mutable {
+        return vectors.drop_index(name, std::move(options), std::move(callback));
+      });
 }
 
 [[nodiscard]] inline auto insert(Vectors vectors, std::string_view name, std::string_view id,
-                                 std::span<const float> vector, detail::Given<VectorWriteOptions> options = {}) {
+                                 std::span<const float> vector, VectorWriteOptions options = {}) {
   return detail::operation<Result<VectorInserted>>(
       [vectors = std::move(vectors), name = std::string{name}, id = std::string{id},
-       vector = std::vector<float>(vector.begin(), vector.end()), options = VectorWriteOptions(std::move(options))](
-          auto callback) mutable { return vectors.insert(name, id, vector, std::move(options), std::move(callback)); });
+       vector = std::vector<float>(vector.begin(), vector.end()), options = std::move(options)](auto callback) mutable {
+        return vectors.insert(name, id, vector, std::move(options), std::move(callback));
+      });
 }
 
 [[nodiscard]] inline auto remove(Vectors vectors, std::string_view name, std::string_view id,
-                                 detail::Given<VectorWriteOptions> options = {}) {
+                                 VectorWriteOptions options = {}) {
   return detail::operation<Result<VectorRemoved>>(
-      [vectors = std::move(vectors), name = std::string{name}, id = std::string{id},
-       options = VectorWriteOptions(std::move(options))](auto callback) mutable {
-        return vectors.remove(name, id, std::move(options), std::move(callback));
-      });
+      [vectors = std::move(vectors), name = std::string{name}, id = std::string{id}, options = std::move(options)](
+          auto callback) mutable { return vectors.remove(name, id, std::move(options), std::move(callback)); });
 }
 
 [[nodiscard]] inline auto search(Vectors vectors, std::string_view name, std::span<const float> query, std::uint32_t k,
-                                 detail::Given<VectorSearchOptions> options = {}) {
-  return detail::operation<Result<VectorMatches>>(
-      [vectors = std::move(vectors), name = std::string{name}, query = std::vector<float>(query.begin(), query.end()),
-       k, options = VectorSearchOptions(std::move(options))](auto callback) mutable {
-        return vectors.search(name, query, k, std::move(options), std::move(callback));
-      });
+                                 VectorSearchOptions options = {}) {
+  return detail::operation<Result<VectorMatches>>([vectors = std::move(vectors), name = std::string{name},
+                                                   query = std::vector<float>(query.begin(), query.end()), k,
+                                                   options = std::move(options)](auto callback) mutable {
+    return vectors.search(name, query, k, std::move(options), std::move(callback));
+  });
 }
 
 [[nodiscard]] inline auto get(Vectors vectors, std::string_view name, std::string_view id,
-                              detail::Given<VectorGetOptions> options = {}) {
+                              VectorGetOptions options = {}) {
   return detail::operation<Result<std::optional<std::vector<float>>>>(
-      [vectors = std::move(vectors), name = std::string{name}, id = std::string{id},
-       options = VectorGetOptions(std::move(options))](auto callback) mutable {
-        return vectors.get(name, id, std::move(options), std::move(callback));
-      });
+      [vectors = std::move(vectors), name = std::string{name}, id = std::string{id}, options = std::move(options)](
+          auto callback) mutable { return vectors.get(name, id, std::move(options), std::move(callback)); });
 }
 
 // --- `Client::admin()` ---
 
-[[nodiscard]] inline auto snapshot_shard(Admin admin, std::uint32_t shard, detail::Given<AdminOptions> options = {}) {
+[[nodiscard]] inline auto snapshot_shard(Admin admin, std::uint32_t shard, AdminOptions options = {}) {
   return detail::operation<Result<ShardInfo>>(
-      [admin = std::move(admin), shard, options = AdminOptions(std::move(options))](auto callback) mutable {
+      [admin = std::move(admin), shard, options = std::move(options)](auto callback) mutable {
         return admin.snapshot_shard(shard, std::move(options), std::move(callback));
       });
 }
 
 [[nodiscard]] inline auto transfer_shard(Admin admin, std::uint32_t shard, std::string_view node_id,
-                                         detail::Given<AdminOptions> options = {}) {
+                                         AdminOptions options = {}) {
   return detail::operation<Result<ShardInfo>>([admin = std::move(admin), shard, node_id = std::string{node_id},
-                                               options = AdminOptions(std::move(options))](auto callback) mutable {
+                                               options = std::move(options)](auto callback) mutable {
     return admin.transfer_shard(shard, node_id, std::move(options), std::move(callback));
   });
 }

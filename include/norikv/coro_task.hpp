@@ -50,9 +50,8 @@ class Promise {
     return End{*this};
   }
   void unhandled_exception() noexcept { exception_ = std::current_exception(); }
-#if defined(__GNUC__) && !defined(__clang__) && __GNUC__ >= 15
+#if defined(__GNUC__) && !defined(__clang__)
   /// Without this function, g++ 16 in C++23 destroys an object that was never made after `for (x : co_await y())`.
-  /// With it, the g++ 12 of the cross builds would copy awaiters.
   template <class Awaited>
   [[nodiscard]] Awaited&& await_transform(Awaited&& awaited) const noexcept {
     return std::forward<Awaited>(awaited);

@@ -1,19 +1,15 @@
 #pragma once
 
-/// Formatters for fmt and for `std::format`, as far as they are available. They print what `operator<<` prints, and
+/// Formatters for `std::format`, and for fmt if it is available. They print what `operator<<` prints, and
 /// take the format specifications of a string, such as `{:>20}`. A program's own formatter for one type takes
 /// precedence. No other header includes this one.
 #include <norikv/detail/printable.hpp>
 
 #include <concepts>
+#include <format>
 #include <string>
 #include <string_view>
-#include <version>
 
-#if defined(__cpp_lib_format) || (defined(_LIBCPP_VERSION) && _LIBCPP_VERSION >= 170000)
-#define NORIKV_HAS_STD_FORMAT 1
-#include <format>
-#endif
 // A program that has included another copy of fmt, such as that of spdlog, keeps it.
 #if !defined(FMT_VERSION) && __has_include(<fmt/format.h>)
 #include <fmt/format.h>
@@ -22,7 +18,6 @@
 /// \cond
 // Only constraints narrow these, so that any formatter for `std::optional`, such as that of fmt/std.h, takes
 // precedence.
-#ifdef NORIKV_HAS_STD_FORMAT
 template <norikv::detail::printable T, std::same_as<char> Char>
 struct std::formatter<T, Char> : std::formatter<std::string_view, char> {
   template <class Context>
@@ -30,7 +25,6 @@ struct std::formatter<T, Char> : std::formatter<std::string_view, char> {
     return std::formatter<std::string_view, char>::format(norikv::detail::Printable{value}.text, context);
   }
 };
-#endif
 
 #ifdef FMT_VERSION
 template <norikv::detail::printable T, std::same_as<char> Char, class Enable>

@@ -97,8 +97,7 @@ void Bulk::schedule(Item& item, TimePoint now) {
 /// The earlier item keeps its position in the queue, and gets the value of the later one, which is erased.
 void Bulk::supersede(Item& earlier, Item& later) {
   earlier.superseded.push_back(std::exchange(earlier.index, later.index));
-  // With `insert`, g++ 14 warns of an overflow that can't happen.
-  for (const std::uint64_t index : later.superseded) earlier.superseded.push_back(index);
+  earlier.superseded.append_range(later.superseded);
   earlier.entry.second = std::move(later.entry.second);
   held_bytes_ -= std::exchange(earlier.demand.bytes, later.demand.bytes);
   entries_.erase(later.self);

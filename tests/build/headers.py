@@ -174,7 +174,7 @@ class Headers(unittest.TestCase):
                              [True] * len(debounced + awaited), errors)
 
     def test_range_views(self) -> None:
-        """debounce and Subject refuse the views of the standard library, which Clang 14 can't compile at all"""
+        """debounce and Subject refuse the views of the standard library"""
         source = """#include <ranges>
             #include <span>
             #include <norikv/subject.hpp>
@@ -183,8 +183,9 @@ class Headers(unittest.TestCase):
               (void)source.map([](const std::string& e) { return e | std::views::take(1); }).debounce({});
               subject.publish({});
             }"""
-        errors = re.findall(r"error: .*", compile_alone("g++", source, "-Wno-error").stderr)
-        self.assertEqual(["owns its data" in error for error in errors], [True] * 3, errors)
+        for compiler in filter(shutil.which, ("c++", "clang++-22")):
+            errors = re.findall(r"error: .*", compile_alone(compiler, source, "-Wno-error").stderr)
+            self.assertEqual(["owns its data" in error for error in errors], [True] * 3, errors)
 
     def test_recursive_ranges(self) -> None:
         """a range that contains its own type can be an event, unless it also contains views"""
@@ -201,11 +202,6 @@ class Headers(unittest.TestCase):
             }"""
         for compiler in filter(shutil.which, ("c++", "clang++-22")):
             self.assertEqual(compile_alone(compiler, source).stderr, "")
-
-    def test_no_task_from_lambda(self) -> None:
-        """no function turns a lambda into a task, because g++ 12 would destroy its captures twice in a co_await"""
-        done = compile_alone("c++", "#include <norikv/coro_task.hpp>\nusing norikv::coro::make_task;")
-        self.assertRegex(done.stderr, "error: .*make_task")
 
     def test_operators(self):
         """the operators and the subject compile without exceptions, and beside the macros of Qt and Windows"""

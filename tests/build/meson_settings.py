@@ -228,7 +228,7 @@ class FlagsAsString(NewestMeson):
 
 class Compiled(MesonParent):
     def test_release(self) -> None:
-        """a release build of the TLS layer has no warning; g++ 12 can take a literal plus a temporary string for an overlap"""
+        """a release build of the TLS layer has no warning"""
         self.configure(defaults="buildtype=release")
         self.assertNotIn("warning:", run("ninja", "-C", self.build, "subprojects/norikv/src/transport/tls/libnorikv_tls.a"))
 
@@ -242,7 +242,7 @@ class Compiled(MesonParent):
             self.assertNotIn("-fno-fast-math", compile_command(self.build, PARENTS_UNIT))
 
     def test_release_of_command(self) -> None:
-        """a release build of the command's libraries has no warning; g++ 12 can see an overflow in fmt::join of fmt 9"""
+        """a release build of the command's libraries has no warning"""
         self.configure("-Dnorikv:cli=enabled", defaults="buildtype=release")
         libraries = [f"subprojects/norikv/src/cli/libnorikv_cli_{name}.a" for name in ("input", "parts")]
         self.assertNotIn("warning:", run("ninja", "-C", self.build, *libraries))

@@ -120,11 +120,7 @@ TEST_CASE("Options and functions of an awaited operation take effect") {
     const auto store = [value](const std::optional<Entry>&) { return Change::store(value); };
     to.add("update", co_await coro::update(client, "key", store));
     to.add("get", co_await coro::get(client, "key"));
-#if defined(__clang__) || __GNUC__ >= 13
     to.add("put", co_await coro::put(client, "key", "value", {.idempotency_key = value + "2"}));
-#else
-    to.add("put", Result<void>{});
-#endif
   }(guest.client(), text, outcomes));
   CHECK(outcomes.all ==
         std::vector<std::string>{"put ok", "put precondition_failed", "update ok", "get " + text, "put ok"});

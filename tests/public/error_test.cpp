@@ -263,18 +263,14 @@ TEST_CASE("Printed values and errors have no control characters beyond ASCII") {
 TEST_CASE("Formatters print the same as streams, with the specifications of a string") {
   const Error error = make(ErrorCode::closed, "gone");
   CHECK(fmt::format("{} {:>6} {}", error, Phase::sent, Result<void>{}) == "closed: gone   sent ok");
-#ifdef NORIKV_HAS_STD_FORMAT
   CHECK(std::format("{} {:>6} {}", error, Phase::sent, Result<void>{}) == "closed: gone   sent ok");
-#endif
 }
 
 TEST_CASE("Formatters print optional entries and versions") {
   const std::optional<Entry> entry{{"value", {1, 2}}};
   const std::string expected = streamed(entry) + " none";
   CHECK(fmt::format("{} {}", entry, std::optional<Version>{}) == expected);
-#ifdef NORIKV_HAS_STD_FORMAT
   CHECK(std::format("{} {}", entry, std::optional<Version>{}) == expected);
-#endif
 }
 
 TEST_CASE("Entries are equal if their values and versions are") {
@@ -284,7 +280,6 @@ TEST_CASE("Entries are equal if their values and versions are") {
   CHECK(entry != Entry{"value", {1, 3}});
 }
 
-#ifdef __cpp_lib_expected
 TEST_CASE("A result keeps its value or its error on the way to std::expected and back") {
   const Error error = make(ErrorCode::closed, "gone");
   CHECK(to_std(Result<bool>{false}) == false);
@@ -294,7 +289,6 @@ TEST_CASE("A result keeps its value or its error on the way to std::expected and
   CHECK(from_std(to_std(Result<void>{tl::make_unexpected(error)})).error().message == "gone");
   CHECK(*from_std(to_std(Result<std::unique_ptr<int>>{std::make_unique<int>(7)})).value() == 7);
 }
-#endif
 
 TEST_CASE("Printed options show the settings, and no secret, even one in the wrong field") {
   ClientOptions options{.nodes = {"a:1", "user:SECRET@b:1", "user:SECRET"}, .total_shards = 4, .key_prefix = "\n"};

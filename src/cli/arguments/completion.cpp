@@ -2,9 +2,9 @@
 #include <string_view>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "cli/arguments/description.hpp"
-#include "cli/output/joined.hpp"
 
 namespace norikv::cli {
 namespace {
@@ -133,7 +133,7 @@ std::string bash_completion(const CommandDescription& program) {
 }}
 complete -F _norikv norikv
 )",
-                     joined(options_with_value(program), "|"), joined(names, "|"), branches);
+                     fmt::join(options_with_value(program), "|"), fmt::join(names, "|"), branches);
 }
 
 std::string zsh_completion(const CommandDescription& program) {
@@ -175,7 +175,7 @@ std::string fish_completion(const CommandDescription& program) {
 end
 complete -c norikv -f
 )",
-                                   joined(options_with_value(program), " "));
+                                   fmt::join(options_with_value(program), " "));
   script += fish_lines("__norikv_command_is", program);
   for (const CommandDescription& command : program.commands) {
     script += fmt::format("complete -c norikv -n __norikv_command_is -a {} -d {}\n", command.name,

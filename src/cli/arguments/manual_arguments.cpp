@@ -4,12 +4,12 @@
 #include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "cli/arguments/description.hpp"
 #include "cli/arguments/help.hpp"
 #include "cli/arguments/subcommand.hpp"
 #include "cli/arguments/suggestion.hpp"
-#include "cli/output/joined.hpp"
 
 namespace norikv::cli {
 namespace {
@@ -45,10 +45,10 @@ std::string help_of(const CLI::App& program, const std::string& name) {
 
 std::string no_command(const CLI::App& program, const std::string& word) {
   const std::vector<std::string> names = command_names(program);
-  if (word.empty()) return fmt::format("name a command: {} (see norikv --help)", joined(names, ", "));
+  if (word.empty()) return fmt::format("name a command: {} (see norikv --help)", fmt::join(names, ", "));
   if (const std::optional<std::string> likely = likely_name(word, names))
     return fmt::format("{} is not a command: did you mean {}? (see norikv --help)", in_quotes(word), *likely);
-  return fmt::format("the given word is not a command: use one of {}", joined(names, ", "));
+  return fmt::format("the given word is not a command: use one of {}", fmt::join(names, ", "));
 }
 
 Subcommand completion_entry(CLI::App& program) {
@@ -71,7 +71,7 @@ Subcommand man_entry(CLI::App& program) {
 Subcommand help_entry(CLI::App& program) {
   CLI::App& app = add_command(program, "help", "Print the help of a command", help::help_more);
   const std::vector<std::string> names = command_names(program);
-  const std::string choices = joined(names, "|");
+  const std::string choices = fmt::to_string(fmt::join(names, "|"));
   const CLI::Option* command = add_text(app, "COMMAND", choices.c_str(), "Without it, the list of commands");
   return {&app, {}, [command, names, &program](const Settings&) -> Command {
             const std::string name = given(command).value_or("");

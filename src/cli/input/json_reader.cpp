@@ -5,11 +5,11 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "cli/arguments/parse.hpp"
 #include "cli/input/json_object.hpp"
 #include "cli/input/table_layout.hpp"
-#include "cli/output/joined.hpp"
 
 namespace norikv::cli {
 namespace {
@@ -57,7 +57,7 @@ InputError missing_field(Part part, const JsonFields& object, const InputOptions
   if (const std::optional<std::string> for_array = part == Part::key ? advice_for_arrays(object) : std::nullopt)
     advice = fmt::format("{}; otherwise {}", *for_array, advice);
   return {object.line, fmt::format("the object has no field {} (it has {}{}): {}", shown_field(part, options),
-                                   names.empty() ? "none" : joined(names, ", "),
+                                   names.empty() ? "none" : fmt::to_string(fmt::join(names, ", ")),
                                    names.size() < object.names.size() ? " and more" : "", advice)};
 }
 

@@ -7,10 +7,10 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "cli/arguments/parse.hpp"
 #include "cli/output/failure.hpp"
-#include "cli/output/joined.hpp"
 #include "cli/output/json.hpp"
 
 namespace norikv::cli {
@@ -57,7 +57,7 @@ std::string nodes_json(const decltype(ClusterView::nodes)& nodes) {
                           .text("health", to_string(node.health))
                           .str());
   }
-  return fmt::format("[{}]", joined(objects, ","));
+  return fmt::format("[{}]", fmt::join(objects, ","));
 }
 
 std::string leaders_json(const std::vector<LeaderChange>& changes) {
@@ -71,7 +71,7 @@ std::string leaders_json(const std::vector<LeaderChange>& changes) {
                           .text("source", to_string(change.source))
                           .str());
   }
-  return fmt::format("[{}]", joined(objects, ","));
+  return fmt::format("[{}]", fmt::join(objects, ","));
 }
 
 std::string message_of(const WarningEvent& event, const Target& target) {
@@ -106,7 +106,7 @@ std::string to_line(const TopologyEvent& event) {
   const bool has_cause = event.kind == EventKind::change && !event.cause.empty();
   const std::string cause = has_cause ? fmt::format(" ({})", event.cause) : "";
   return one_line(fmt::format("{} {}: {}{}", after.generation, event.kind == EventKind::replay ? "now" : "change",
-                              joined(parts, "; "), cause));
+                              fmt::join(parts, "; "), cause));
 }
 
 std::string to_json(const TopologyEvent& event) {
@@ -123,7 +123,7 @@ std::string to_line(const MemberEvent& event) {
   const MemberView& member = event.member;
   const std::string source = member.reported_by.empty()
                                  ? "no node reports on it"
-                                 : fmt::format("reported by {}", joined(member.reported_by, ", "));
+                                 : fmt::format("reported by {}", fmt::join(member.reported_by, ", "));
   return one_line(fmt::format("member {} {}: {} ({})", member.id, to_string(event.change), member.address, source));
 }
 
@@ -146,7 +146,7 @@ std::string to_json(const MemberView& member) {
       .text("id", member.id)
       .text("address", member.address)
       .text("state", to_string(member.state))
-      .raw("reported_by", fmt::format("[{}]", joined(reporters, ",")))
+      .raw("reported_by", fmt::format("[{}]", fmt::join(reporters, ",")))
       .str();
 }
 
@@ -188,14 +188,14 @@ std::string ranges(const std::vector<std::uint32_t>& ascending) {
   std::vector<std::string> groups;
   for (std::size_t first = 0; first < ascending.size();) {
     if (groups.size() == most_groups)
-      return fmt::format("{} and {} more", joined(groups, ", "), ascending.size() - first);
+      return fmt::format("{} and {} more", fmt::join(groups, ", "), ascending.size() - first);
     std::size_t last = first;
     while (last + 1 < ascending.size() && ascending[last + 1] == ascending[last] + 1) ++last;
     groups.push_back(first == last ? fmt::format("{}", ascending[first])
                                    : fmt::format("{}-{}", ascending[first], ascending[last]));
     first = last + 1;
   }
-  return joined(groups, ", ");
+  return fmt::to_string(fmt::join(groups, ", "));
 }
 
 std::string shards_text(const std::vector<std::uint32_t>& ascending) {

@@ -8,9 +8,9 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "cli/arguments/parse.hpp"
-#include "cli/output/joined.hpp"
 #include "cli/output/json.hpp"
 
 namespace norikv::cli {
@@ -54,11 +54,11 @@ std::string refused_message(const Target& target) {
       target.nodes_source == default_nodes_source
           ? "start a server with `norikv serve`, or name its nodes with --nodes"
           : fmt::format("check that the server is running, and the addresses ({})", target.nodes_source);
-  return fmt::format("nothing listens at {}: {}", joined(target.nodes, ", "), advice);
+  return fmt::format("nothing listens at {}: {}", fmt::join(target.nodes, ", "), advice);
 }
 
 std::string unreachable_message(const Error& error, const Target& target) {
-  return fmt::format("can't reach {} ({}): check the addresses ({}) and the network", joined(target.nodes, ", "),
+  return fmt::format("can't reach {} ({}): check the addresses ({}) and the network", fmt::join(target.nodes, ", "),
                      detail_of(error), target.nodes_source);
 }
 
@@ -109,7 +109,7 @@ std::string no_leader_message(const Error& error, const Target& target) {
     return fmt::format(
         "{}{}: see `norikv status`, and check whether a server's disk is full; NoriKV 0.1.0 elects a leader only as a "
         "single node",
-        start, silent.empty() ? "" : fmt::format(" (no answer from {})", joined(silent, ", ")));
+        start, silent.empty() ? "" : fmt::format(" (no answer from {})", fmt::join(silent, ", ")));
   }
   const std::string shards = target.shards_source.empty() ? ""
                                                           : fmt::format(", that the server has {} shards ({}),",

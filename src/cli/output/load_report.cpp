@@ -7,8 +7,8 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
-#include "cli/output/joined.hpp"
 #include "cli/output/json.hpp"
 
 namespace norikv::cli {
@@ -115,7 +115,6 @@ std::string to_short_text(Duration duration) {
 
 std::string grouped(std::uint64_t number) {
   std::string text = fmt::to_string(number);
-  // For inserting a string literal, g++ 12 gives a false -Wrestrict at -O3.
   for (std::size_t at = text.size(); at > 3; at -= 3) text.insert(at - 3, 1, ',');
   return text;
 }
@@ -136,7 +135,7 @@ std::string to_text(const Bench& bench, const LoadResult& result) {
   if (result.failed() > 0) {
     std::vector<std::string> errors;
     for (const auto& [name, count] : result.errors) errors.push_back(fmt::format("{} {}", name, grouped(count)));
-    text += fmt::format("failed     {}: {}\n", grouped(result.failed()), joined(errors, ", "));
+    text += fmt::format("failed     {}: {}\n", grouped(result.failed()), fmt::join(errors, ", "));
   }
   text += "latency    ";
   for (const auto& [name, share] : quantiles) {

@@ -7,10 +7,10 @@
 #include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "cli/arguments/parse.hpp"
 #include "cli/output/events.hpp"
-#include "cli/output/joined.hpp"
 #include "cli/output/json.hpp"
 #include "cli/output/load_report.hpp"
 #include "cli/output/progress.hpp"
@@ -24,7 +24,7 @@ std::string to_json(const ClusterStatus::Node& node) {
       .text("address", node.address)
       .text("health", to_string(node.health))
       .raw("round_trip_us", node.round_trip ? fmt::to_string(microseconds(*node.round_trip)) : "null")
-      .raw("leads", node.leads ? fmt::format("[{}]", joined(*node.leads, ",")) : "null")
+      .raw("leads", node.leads ? fmt::format("[{}]", fmt::join(*node.leads, ",")) : "null")
       .str();
 }
 
@@ -43,7 +43,7 @@ std::string members_text(const std::vector<MemberView>& members) {
   std::string text = fmt::format("\n{:<{}}  {:<9}  reported by\n", "member", width, "state");
   for (const MemberView& member : members) {
     text += fmt::format("{:<{}}  {:<9}  {}\n", one_line(member.id), width, to_string(member.state),
-                        joined(member.reported_by, ", "));
+                        fmt::join(member.reported_by, ", "));
   }
   return text;
 }
@@ -83,18 +83,19 @@ std::string to_text(const ClusterStatus& status) {
 std::string to_json(const ClusterStatus& status) {
   std::vector<std::string> nodes, problems, copies, members;
   for (const auto& [count, shards] : status.copies)
-    copies.push_back(JsonObject{}.number("nodes", count).raw("shards", fmt::format("[{}]", joined(shards, ","))).str());
+    copies.push_back(
+        JsonObject{}.number("nodes", count).raw("shards", fmt::format("[{}]", fmt::join(shards, ","))).str());
   for (const MemberView& member : status.members) members.push_back(to_json(member));
   for (const ClusterStatus::Node& node : status.nodes) nodes.push_back(to_json(node));
   for (const std::string& problem : status.problems) problems.push_back(json_string(one_line(problem)));
   JsonObject json;
   json.boolean("well", status.healthy())
-      .raw("nodes", fmt::format("[{}]", joined(nodes, ",")))
-      .raw("without_leader", fmt::format("[{}]", joined(status.without_leader, ",")))
+      .raw("nodes", fmt::format("[{}]", fmt::join(nodes, ",")))
+      .raw("without_leader", fmt::format("[{}]", fmt::join(status.without_leader, ",")))
       .number("unused", status.unused)
-      .raw("problems", fmt::format("[{}]", joined(problems, ",")))
-      .raw("copies", fmt::format("[{}]", joined(copies, ",")))
-      .raw("members", fmt::format("[{}]", joined(members, ",")))
+      .raw("problems", fmt::format("[{}]", fmt::join(problems, ",")))
+      .raw("copies", fmt::format("[{}]", fmt::join(copies, ",")))
+      .raw("members", fmt::format("[{}]", fmt::join(members, ",")))
       .boolean("shards_unconfirmed", status.unconfirmed_shards || status.least_shards);
   if (status.least_shards) json.number("least_shards", *status.least_shards);
   return json.str();
