@@ -201,8 +201,7 @@ constexpr std::array events{Named{"broken connection", &Trial::break_connection}
 
 std::vector<Named> selected(const auto& all, std::string_view part) {
   std::vector<Named> found;
-  std::ranges::copy_if(all, std::back_inserter(found),
-                       [&](const Named& each) { return each.name.find(part) != std::string_view::npos; });
+  std::ranges::copy_if(all, std::back_inserter(found), [&](const Named& each) { return each.name.contains(part); });
   return found;
 }
 

@@ -87,7 +87,7 @@ ErrorFacts Session::facts_of(const Operation& op, Ending ending, const Verdict& 
   const bool is_refused = ending == Ending::attempt_failed && verdict.code == ErrorCode::unauthenticated;
   // An operation can also wait behind another one, such as a search, that has no token or whose token was refused.
   const bool needs_token = op.waits() == Waits::token || facts.lacks_token ||
-                           std::ranges::count(facts.attempts, ErrorCode::unauthenticated, &Attempt::outcome) > 0;
+                           std::ranges::contains(facts.attempts, ErrorCode::unauthenticated, &Attempt::outcome);
   if (is_refused || (ending == Ending::out_of_time && needs_token)) facts.token_failure = tokens_.failure();
   if (has_only_outages() && !outages_.has_any_connection()) {
     Verdict outage = outages_.verdict();

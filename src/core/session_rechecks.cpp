@@ -21,7 +21,7 @@ void Session::schedule_rechecks(Operation& write, TimePoint now) {
 
 void Session::set_recheck_timer(Operation& write, TimerKind kind, TimePoint at) {
   env_.timers.cancel(write.timers.recheck);
-  write.timers.recheck = env_.timers.schedule(at, {kind, static_cast<std::uint64_t>(write.id())});
+  write.timers.recheck = env_.timers.schedule(at, {kind, std::to_underlying(write.id())});
 }
 
 void Session::start_recheck(Operation& write, TimePoint now) {

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <utility>
 
 #include "core/grpc_status.hpp"
 #include "core/server_assumptions.hpp"
@@ -24,8 +25,7 @@ void Session::schedule_second(Operation& op, TimePoint now) {
   env_.timers.cancel(op.timers.second);
   if (op.request().is_recheck()) return;  // a second request could come after its write's answer
   if (const std::optional<Duration> after = router_.second_request_after(op))
-    op.timers.second =
-        env_.timers.schedule(now + *after, {TimerKind::operation_second, static_cast<std::uint64_t>(op.id())});
+    op.timers.second = env_.timers.schedule(now + *after, {TimerKind::operation_second, std::to_underlying(op.id())});
 }
 
 /// A search tries the next node, a replica read another replica, and any other read the shard's new leader. A write is
@@ -71,7 +71,7 @@ bool Session::try_leave_running(CallId id, const Request& request, TimePoint now
   call.is_slow = true;
   // The probe of a leader search has no deadline.
   call.deadline = call.latest == TimePoint::max() ? now + server::longest_opening : call.latest;
-  env_.timers.schedule(now, {TimerKind::slow_read, static_cast<std::uint64_t>(id)});
+  env_.timers.schedule(now, {TimerKind::slow_read, std::to_underlying(id)});
   return true;
 }
 
@@ -130,8 +130,8 @@ void Session::await_slow_read(Operation& op, CallId id, TimePoint now) {
   op.wait_for(Waits::answer);
   calls_.second_attempts(calls_.at(id).node).add_waiter(id);
   env_.timers.cancel(op.timers.wake);
-  op.timers.wake = env_.timers.schedule(now + env_.options.retry.attempt_timeout,
-                                        {TimerKind::slow_read, static_cast<std::uint64_t>(id)});
+  op.timers.wake =
+      env_.timers.schedule(now + env_.options.retry.attempt_timeout, {TimerKind::slow_read, std::to_underlying(id)});
   schedule_second(op, now);
 }
 

@@ -19,7 +19,7 @@ class Sleeps {
   explicit Sleeps(Environment& environment) : env_(environment) {}
 
   void start(OpId id, TimePoint until, ReadyCallback callback) {
-    const TimerId timer = env_.timers.schedule(until, {TimerKind::sleep, static_cast<std::uint64_t>(id)});
+    const TimerId timer = env_.timers.schedule(until, {TimerKind::sleep, std::to_underlying(id)});
     sleeps_.emplace(id, Sleep{std::move(callback), timer});
   }
   void succeed(OpId id) { end(id, {}); }

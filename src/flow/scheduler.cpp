@@ -115,7 +115,7 @@ Scheduler::Choice Scheduler::choice_for(Job& job) {
     if (queue_of(job).running > 0) return Choice::wait_for_shard;
   }
   demand.lane = lanes && demand.effect == Effect::write ? std::optional{demand.shard % lanes->least} : std::nullopt;
-  if (std::ranges::find(full_links_, demand.node) != full_links_.end()) return Choice::wait_for_others;
+  if (std::ranges::contains(full_links_, demand.node)) return Choice::wait_for_others;
   switch (capacity_.shortage(demand)) {
     case core::Capacity::Shortage::shard_window:
       return demand.lane ? Choice::wait_for_others : Choice::wait_for_shard;

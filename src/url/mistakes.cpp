@@ -10,18 +10,16 @@
 namespace norikv::url {
 namespace {
 
-bool has(std::string_view text, std::string_view part) { return text.find(part) != text.npos; }
-
 // The escapes in these two lists are the typographic quotes in UTF-8.
 constexpr std::array quotes{"\"", "`", "\xe2\x80\x9c", "\xe2\x80\x9d"};
 constexpr std::array apostrophes{"'", "\xe2\x80\x98", "\xe2\x80\x99"};
 
 bool has_any(std::string_view text, std::span<const char* const> parts) {
-  return std::ranges::any_of(parts, [text](const char* part) { return has(text, part); });
+  return std::ranges::any_of(parts, [text](const char* part) { return text.contains(part); });
 }
 
 Problem find_variable_or_quote(std::string_view text) {
-  if (has(text, "${")) return "it contains ${, so a variable was not replaced";
+  if (text.contains("${")) return "it contains ${, so a variable was not replaced";
   if (has_any(text, quotes)) return "it contains a quote";
   return std::nullopt;
 }
@@ -43,7 +41,7 @@ bool has_node_url(std::string_view text) {
 Problem find_leftover(std::string_view text) {
   if (Problem problem = find_variable_or_quote(text)) return problem;
   if (has_any(text, apostrophes)) return "it contains a quote";
-  if (has(text, "\\")) return "it contains a backslash";
+  if (text.contains("\\")) return "it contains a backslash";
   return std::nullopt;
 }
 
@@ -52,7 +50,7 @@ Problem find_unseparated_parameter(std::string_view text) {
   for (const Parameter& parameter : parameters()) {
     // Not `:` or `/`, which are usual in keys, as in `logs/shards=4/`.
     for (const char separator : {';', ',', ' ', '|', '&'}) {
-      if (has(lower, separator + std::string{parameter.name} + "="))
+      if (lower.contains(separator + std::string{parameter.name} + "="))
         return "it contains the parameter " + std::string{parameter.name} +
                ": write ? before the first parameter, and & between them";
     }
@@ -71,7 +69,7 @@ Problem find_mistake_in_value(std::string_view text) {
 
 Problem find_mistake_in_node(std::string_view text) {
   if (Problem problem = find_leftover(text)) return problem;
-  if (has(text, "=")) return "write ? before the first parameter, and & between them";
+  if (text.contains("=")) return "write ? before the first parameter, and & between them";
   if (const std::size_t scheme_end = text.find("://"); scheme_end != text.npos) {
     if (text.find(':') < scheme_end)
       return "the port is a URL, such as Kubernetes puts into variables that end in _PORT; write a number";

@@ -45,7 +45,7 @@ struct EscapeExceptions {
     const std::size_t length = utf8_length(text);
     const std::string_view character = text.substr(0, std::max<std::size_t>(length, 1));
     text.remove_prefix(character.size());
-    const auto is_in = [character](std::string_view list) { return list.find(character.front()) != list.npos; };
+    const auto is_in = [character](std::string_view list) { return list.contains(character.front()); };
     if (length != 0 && (is_control(character) ? is_in(exceptions.kept) : !is_in(exceptions.also))) {
       shown += character;
       continue;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <algorithm>
+#include <ranges>
 #include <vector>
 
 namespace norikv::util {
@@ -8,9 +9,7 @@ namespace norikv::util {
 /// A copy of the keys, so the map may change while they are visited. Their order does not depend on a hash function.
 template <class Map>
 [[nodiscard]] std::vector<typename Map::key_type> sorted_keys(const Map& map) {
-  std::vector<typename Map::key_type> keys;
-  keys.reserve(map.size());
-  for (const auto& entry : map) keys.push_back(entry.first);
+  auto keys = std::ranges::to<std::vector>(std::views::keys(map));
   std::ranges::sort(keys);
   return keys;
 }

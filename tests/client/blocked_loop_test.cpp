@@ -76,8 +76,8 @@ TEST_CASE("A put that a full client refuses names the slow loop that has filled 
   }
   REQUIRE(guest.close());
   INFO(message);
-  CHECK(message.find("the client is full") != std::string::npos);
-  CHECK(message.find("loop is slow") != std::string::npos);
+  CHECK(message.contains("the client is full"));
+  CHECK(message.contains("loop is slow"));
 }
 
 TEST_CASE("Answers that came while the loop was blocked count, also after the deadline") {
@@ -110,7 +110,7 @@ TEST_CASE("An operation that ran out of time on a blocked loop says so") {
   std::this_thread::sleep_for(400ms);
   REQUIRE(guest.wait(read));
   REQUIRE(ended(read) == "deadline_exceeded");
-  CHECK(read.result().error().message.find("the event loop was blocked") != std::string::npos);
+  CHECK(read.result().error().message.contains("the event loop was blocked"));
 }
 
 }  // namespace norikv::blocked_loop_test

@@ -55,7 +55,7 @@ TEST_CASE_METHOD(Prefixed, "Bulk calls use the prefix, and their results name ke
   CHECK(result.succeeded == 2);
   REQUIRE(result.failed.size() == 1);
   CHECK(result.failed[0].key == too_long);
-  CHECK(result.error().message.find("1025 bytes with its prefix") != std::string::npos);
+  CHECK(result.error().message.contains("1025 bytes with its prefix"));
   CHECK(cluster.stored("a:three") == "3");
   CHECK(value_of(client.get_many({"three", "one"})[1]) == "1");
   CHECK(client.remove_many(std::vector<std::string>{"one"}));

@@ -58,10 +58,10 @@ TEST_CASE("An opening outlasts timeouts") {
   REQUIRE(guest.ready());
   const auto read = guest.get(key_of(1), {.timeout = 200ms});
   REQUIRE(ended(read) == "deadline_exceeded");
-  CHECK(read.error().message.find("being opened") != std::string::npos);
+  CHECK(read.error().message.contains("being opened"));
   const auto written = guest.put(key_of(1), "value", {.timeout = 100ms});
   REQUIRE(ended(written) == "deadline_exceeded");
-  CHECK(written.error().message.find("being opened") != std::string::npos);
+  CHECK(written.error().message.contains("being opened"));
   CHECK_FALSE(written.error().maybe_applied);
   CHECK(cluster.counters().openings == 1);
   CHECK(cluster.counters().cancelled_openings == 0);

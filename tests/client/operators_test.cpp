@@ -156,7 +156,7 @@ TEST_CASE("debounce delivers the last event of each burst, and not before the qu
   source.feed({2, 3});
   REQUIRE(source.loop.run_until([&] { return !settled.events.empty() && settled.events.back() == 3; }));
   CHECK(std::chrono::steady_clock::now() - last >= 100ms);
-  CHECK(std::ranges::count(settled.events, 2) == 0);
+  CHECK(!std::ranges::contains(settled.events, 2));
 
   source.feed({4});
   REQUIRE(source.loop.run_until([&] { return settled.events.back() == 4; }));

@@ -61,8 +61,8 @@ TEST_CASE("An outage behind a forwarder of TCP names a proxy whose server is dow
   const Result<std::optional<Entry>> found = guest.get("key");
   REQUIRE(ended(found) == "unavailable");
   CAPTURE(found.error().message);
-  CHECK(found.error().message.find("a proxy whose server is down") != std::string::npos);
-  CHECK(found.error().message.find(has_tls ? "speaks no TLS" : "gRPC port") != std::string::npos);
+  CHECK(found.error().message.contains("a proxy whose server is down"));
+  CHECK(found.error().message.contains(has_tls ? "speaks no TLS" : "gRPC port"));
 }
 
 // docs/testing.md quotes this case. With `freeze` in place of `isolate`, the get waits for its timeout.
@@ -105,7 +105,7 @@ TEST_CASE("With fail_fast, a job that runs its loop only for each call finds tha
   pause_loop();
   const Result<Written> after_attempt = guest.put("key", "during");
   REQUIRE(ended(after_attempt) == "unavailable");
-  CHECK(after_attempt.error().message.find("every node is down") != std::string::npos);
+  CHECK(after_attempt.error().message.contains("every node is down"));
 
   fault.heal();
   proxy.cut();

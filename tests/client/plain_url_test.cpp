@@ -134,7 +134,7 @@ TEST_CASE("An error names no shard that may not exist") {
   REQUIRE_FALSE(found);
   const std::string message = found.error().describe();
   INFO(message);
-  CHECK(message.find("shard 700") == std::string::npos);
+  CHECK(!message.contains("shard 700"));
   CHECK_FALSE(found.error().shard);
 }
 

@@ -20,7 +20,7 @@ namespace {
 
 std::string lock_of(const Cluster& cluster) { return cluster.stored(util::lock_key).value_or(""); }
 
-bool is_free(const Cluster& cluster) { return lock_of(cluster).find("state=free;") != std::string::npos; }
+bool is_free(const Cluster& cluster) { return lock_of(cluster).contains("state=free;"); }
 
 blocking::Client client_of(const Cluster& cluster) { return blocking::Client::from_url(cluster.plain_url()).value(); }
 
@@ -143,7 +143,7 @@ TEST_CASE("A client that is destroyed during its proof releases the lock, and re
   set_lock(cluster, "state=free;");
   CHECK(ended(client_of(cluster).get(key_of(1))) == "ok");
   CHECK(is_free(cluster));
-  CHECK(lock_of(cluster).find("shards=") == std::string::npos);
+  CHECK(!lock_of(cluster).contains("shards="));
 }
 
 TEST_CASE("On a server whose shards are open, no client with a record or a right hint writes") {
@@ -177,7 +177,7 @@ TEST_CASE("An operation that times out behind the holder of the lock says so") {
   const auto read = Guest{cluster}.get(key_of(1), {.timeout = 500ms});
   REQUIRE(ended(read) == "deadline_exceeded");
   CHECK(read.error().cause == ErrorCause::shard_opening);
-  CHECK(read.error().message.find("waited for the lock") != std::string::npos);
+  CHECK(read.error().message.contains("waited for the lock"));
 }
 
 TEST_CASE("A read succeeds although the node refuses the lock's key, in whatever form") {
@@ -196,7 +196,7 @@ TEST_CASE("A client that may not write the lock leaves the closed shards of a sm
   const auto read = reader.get(key_of(1), {.timeout = 500ms});
   REQUIRE(ended(read) == "deadline_exceeded");
   for (const char* remedy : {"norikv-client/", "norikv warm", "confirm=never"})
-    CHECK(read.error().message.find(remedy) != std::string::npos);
+    CHECK(read.error().message.contains(remedy));
   CHECK(cluster.counters().openings == 0);
 
   fault.reset();
@@ -243,7 +243,7 @@ TEST_CASE("A count of the shards that times out for lack of the lock names the r
   const Result<std::uint32_t> found = Client::find_total_shards(cluster.client_options(), {.timeout = 2s});
   REQUIRE(ended(found) == "deadline_exceeded");
   CHECK(found.error().cause == ErrorCause::shard_opening);
-  CHECK(found.error().message.find("norikv warm") != std::string::npos);
+  CHECK(found.error().message.contains("norikv warm"));
 }
 
 TEST_CASE("A write that waits for the lock gets the error of the lock's read") {

@@ -247,8 +247,8 @@ TEST_CASE("A client with its own thread does not advise a thread, even if its ti
   client.close({.grace = 0s}, [&] { closed.set_value(); });
   has_closed.wait();
   INFO(message);
-  CHECK(message.find("the client is full") != std::string::npos);
-  CHECK(message.find("loop is slow") == std::string::npos);
+  CHECK(message.contains("the client is full"));
+  CHECK(!message.contains("loop is slow"));
 }
 
 }  // namespace norikv::slow_loop_test

@@ -51,7 +51,7 @@ TEST_CASE("A write that a proxy forwards and then refuses is applied once, and i
   REQUIRE(on.guest.wait(updated));
   CHECK(value_of(on.guest.get("key")) == "-x");
   CHECK(updated.error().maybe_applied);
-  if (status != 0) CHECK(updated.error().describe().find(" " + std::to_string(status)) != std::string::npos);
+  if (status != 0) CHECK(updated.error().describe().contains(" " + std::to_string(status)));
 }
 
 TEST_CASE("The option repeatable applies to plain writes, and that of a call overrides the client's") {
@@ -133,7 +133,7 @@ TEST_CASE("A shard that drops every write is reported as such") {
   Fault fault = cluster.drop_writes(0);
   const auto written = guest.put("key", "new", {.timeout = 2s});
   REQUIRE_FALSE(written);
-  CHECK(written.error().message.find("times, never stored") != std::string::npos);
+  CHECK(written.error().message.contains("times, never stored"));
   CHECK(warned == 1);
   CHECK(cluster.stored("key") == "old");
   CHECK(cluster.counters().lost_writes >= 3);

@@ -80,7 +80,7 @@ TEST_CASE("A combined write that times out behind its key's group names a slow l
     world.run_for(0s);
   }
   CHECK(error->code == ErrorCode::deadline_exceeded);
-  CHECK(error->message.find("loop is slow") != std::string::npos);
+  CHECK(error->message.contains("loop is slow"));
 }
 
 TEST_CASE("A combined write does not report an outage that had ended before it") {

@@ -26,7 +26,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (const auto address = norikv::util::parse_address(text)) {
     const bool is_path = address->kind == Address::Kind::unix_socket;
     require(!address->host.empty() && address->host.size() <= 253);
-    require(address->host.find('\0') == std::string::npos);
+    require(!address->host.contains('\0'));
     require(is_path == (address->port == 0));
     require(is_path || std::ranges::all_of(address->host, is_legal_in_host));
     const auto again = norikv::util::parse_address(written(*address));
@@ -35,7 +35,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     require(!address.error().empty() && address.error().size() < 100);
   }
   if (norikv::util::is_host(text) && text != "unix") {  // "unix:" starts a socket address
-    const bool is_ipv6 = text.find(':') != std::string_view::npos;
+    const bool is_ipv6 = text.contains(':');
     const std::string host{text};
     require(norikv::util::parse_address((is_ipv6 ? "[" + host + "]" : host) + ":1").has_value());
   }

@@ -68,7 +68,7 @@ bool has_base64_field(const nlohmann::json& object) {
 }
 
 void check_with_library(std::string_view file, const Entries& entries) {
-  if (!file.starts_with('[') || file.find('\0') != std::string_view::npos) return;
+  if (!file.starts_with('[') || file.contains('\0')) return;
   const auto array = nlohmann::json::parse(file, nullptr, false);
   if (array.is_discarded()) return;  // more may follow the array
   require(array.size() == entries.size());
@@ -81,7 +81,7 @@ void check_with_library(std::string_view file, const Entries& entries) {
 }
 
 void check_map_with_library(std::string_view file, const Entries& entries) {
-  if (!file.starts_with('{') || file.find('\0') != std::string_view::npos) return;
+  if (!file.starts_with('{') || file.contains('\0')) return;
   const auto object = nlohmann::json::parse(file, nullptr, false);
   if (object.is_discarded()) return;  // more may follow the object
   std::map<std::string, std::string> last;

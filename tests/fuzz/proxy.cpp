@@ -33,13 +33,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     std::string marked{uri};
     if (const std::size_t at = uri.rfind('@'); at != std::string_view::npos) marked.insert(at, secret);
     const ProxyChoice other = choose_proxy(marked, exceptions, node);
-    require(other || other.error().find(secret) == std::string::npos);
+    require(other || !other.error().contains(secret));
     return 0;
   }
   require(!*choose_proxy(uri, "*", node) && !*choose_proxy({}, exceptions, node));
   if (!*choice) return 0;
   const Proxy& proxy = **choice;
-  require(uri.find(proxy.credentials) != std::string_view::npos);
+  require(uri.contains(proxy.credentials));
   // Formatting the result and parsing it again yields the same proxy.
   const std::string written =
       "http://" + (proxy.credentials.empty() ? "" : proxy.credentials + "@") + host_and_port(proxy.address);

@@ -34,7 +34,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   require(verdict.detail.size() <= 203);
   require(std::ranges::none_of(verdict.detail, [](char c) { return (c >= 0 && c < ' ') || c == 0x7f; }));
   require(verdict.pause >= Duration{0} && verdict.pause <= core::max_pushback);
-  require(reply.message.find(verdict.leader) != std::string::npos);
+  require(reply.message.contains(verdict.leader));
   // Only a write that may have reached the server can have been applied.
   require(!verdict.applied_unknown ||
           (core::effect_of(method) == core::Effect::write && reply.sent == core::Sent::unknown));

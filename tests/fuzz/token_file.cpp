@@ -19,7 +19,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string& token = lines->token;
   require(!token.empty() && token.front() != ' ' && token.back() != ' ');
   require(std::ranges::all_of(token, [](char c) { return c >= ' ' && c <= '~'; }));
-  require(text.find(token) != std::string_view::npos);
+  require(text.contains(token));
   const auto again = parse_token_lines("\xef\xbb\xbf" + token + "\r\n");
   require(again && again->token == token && !again->has_more);
   return 0;

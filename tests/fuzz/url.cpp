@@ -60,9 +60,9 @@ void check_accepted(const url::Settings& settings, const std::string& text) {
   require(options.timeout > Duration{0} && options.timeout <= max_duration);
   require(!options.total_shards || (*options.total_shards >= 1 && *options.total_shards <= 1U << 20));
   require(options.key_prefix.size() <= std::min(text.size(), max_key_size));
-  require(settings.token_file.find('\0') == std::string::npos);
+  require(!settings.token_file.contains('\0'));
   require(settings.token_file.empty() || options.tls || options.tokens.allow_plaintext);
-  require(options.key_prefix.find_first_of("\"'\\") == std::string::npos || text.find('%') != std::string::npos);
+  require(options.key_prefix.find_first_of("\"'\\") == std::string::npos || text.contains('%'));
   const auto again = url::parse(written(settings));
   require(again && written(*again) == written(settings));
 }
@@ -70,7 +70,7 @@ void check_accepted(const url::Settings& settings, const std::string& text) {
 void check_error(const std::string& error) {
   require(error.starts_with("URL") && error.size() < 300);
   require(std::ranges::all_of(error, [](char c) { return c >= ' ' && c <= '~'; }));
-  require(error.find("s3cret") == std::string::npos);
+  require(!error.contains("s3cret"));
 }
 
 }  // namespace

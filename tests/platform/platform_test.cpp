@@ -61,7 +61,7 @@ TEST_CASE("A file with a name in UTF-8 is read byte for byte") {
   CHECK(file.is_regular());
   CHECK(content_of(file).size() == 5);
   CHECK(content_of(file).empty());
-  CHECK(absolute_path(path).find(beyond_ascii) != std::string::npos);
+  CHECK(absolute_path(path).contains(beyond_ascii));
 }
 
 TEST_CASE("A file that is being read can be moved away, as a renewal does") {

@@ -113,7 +113,7 @@ core::Request Host::start_entry(BulkCall& call, std::uint64_t index, const Ask& 
 
 void Host::end_entry(const BulkCall& call, std::uint64_t index, const BulkResult& result) {
   std::optional<Error> error;
-  if (index >= result.taken || std::ranges::count(result.not_tried, index, &BulkResult::NotTried::index) > 0)
+  if (index >= result.taken || std::ranges::contains(result.not_tried, index, &BulkResult::NotTried::index))
     error = util::make_error(ErrorCode::aborted, "not tried");
   const auto failed = std::ranges::find(result.failed, index, &BulkResult::Failed::index);
   if (failed != result.failed.end()) error = failed->error;

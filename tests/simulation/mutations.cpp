@@ -176,7 +176,7 @@ constexpr Mutation all[] = {
        if (options.writes.in_flight_per_shard > 0) ++options.writes.in_flight_per_shard;
      }},
     {"writes of one key are queued as those of different keys", "write queue",
-     [](core::Request& request) { request.key += static_cast<std::uint64_t>(request.id); }},
+     [](core::Request& request) { request.key += std::to_underlying(request.id); }},
     {"writes overtake each other on their way to the client's loop", "write queue",
      [](Delay& delay, Mutant& mutant) {
        if (mutant.chance(0.2)) delay.time = 1ms;
@@ -227,7 +227,7 @@ constexpr Mutation all[] = {
     {"a write succeeds if its read-back is denied", "confirmation",
      [](core::Completion& end) {
        if (!has_failed(end, ErrorCode::permission_denied)) return;
-       if (end.outcome.error().message.find("was acknowledged") != std::string::npos) succeed(end);
+       if (end.outcome.error().message.contains("was acknowledged")) succeed(end);
      }},
     {"every acknowledgement of a vector write counts", "confirmation",
      [](Incoming& answer, Mutant& mutant) {
@@ -551,7 +551,7 @@ constexpr Mutation all[] = {
      }},
     {"a late answer of the token source counts", "tokens",
      [](SourceAnswer& answer, Mutant& mutant) {
-       const auto next = static_cast<core::AskId>(static_cast<std::uint64_t>(answer.id) + 1);
+       const auto next = static_cast<core::AskId>(std::to_underlying(answer.id) + 1);
        if (mutant.session().awaits(next)) answer.id = next;
      }},
     {"a refused token is used again", "tokens",

@@ -11,7 +11,7 @@ namespace {
 
 namespace status = core::grpc_status;
 
-bool holds(const std::string& text, const std::string& words) { return text.find(words) != std::string::npos; }
+bool holds(const std::string& text, const std::string& words) { return text.contains(words); }
 
 bool is_empty(const wire::LeaderView& view) { return view.epoch == 0 && view.nodes.empty() && view.shards.empty(); }
 

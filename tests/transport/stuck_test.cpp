@@ -48,7 +48,7 @@ TEST_CASE("a call with a long deadline waits for a connection only until connect
   TestClient client(each_kind(), {port.address});
   const core::Reply reply = client.call(port.address, {.timeout = 60s, .connect_within = 50ms});
   CHECK(reply.status == core::grpc_status::deadline_exceeded);
-  CHECK(reply.message.find("connection") != std::string::npos);
+  CHECK(reply.message.contains("connection"));
 }
 
 // Takes real time: connect_by has to pass.

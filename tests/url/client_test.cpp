@@ -35,7 +35,7 @@ std::string error_of(const std::string& url) {
   return client.error().message;
 }
 
-bool says(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
+bool says(const std::string& text, const std::string& part) { return text.contains(part); }
 
 }  // namespace
 

@@ -116,9 +116,9 @@ TEST_CASE("The error for a wrong parameter begins with its name") {
   }
   CHECK(error_of("norikvs://a?tls_cert=f") == "URL parameter tls_cert: it needs tls_key");
   CHECK(error_of("norikvs://a?tls_key=f") == "URL parameter tls_key: it needs tls_cert");
-  CHECK(error_of("norikvs://a?tls_ca=f%00g").find("zero byte") != std::string::npos);
-  CHECK(error_of("a?key_prefix=" + std::string(1025, 'x')).find("1024 bytes") != std::string::npos);
-  CHECK(error_of("a?nothing=1").find("the parameters are timeout, connect_timeout") != std::string::npos);
+  CHECK(error_of("norikvs://a?tls_ca=f%00g").contains("zero byte"));
+  CHECK(error_of("a?key_prefix=" + std::string(1025, 'x')).contains("1024 bytes"));
+  CHECK(error_of("a?nothing=1").contains("the parameters are timeout, connect_timeout"));
 }
 
 TEST_CASE("The error for a wrong scheme or node says which part is wrong") {
@@ -131,7 +131,7 @@ TEST_CASE("The error for a wrong scheme or node says which part is wrong") {
         std::pair{"a\nb", "character 2"}, std::pair{"unix:/a%20", "white space"}}) {
     CAPTURE(text);
     CHECK(error_of(text).starts_with("URL: "));
-    CHECK(error_of(text).find(part) != std::string::npos);
+    CHECK(error_of(text).contains(part));
   }
 }
 
@@ -142,10 +142,10 @@ TEST_CASE("A URL with a secret is refused, and the error does not repeat it") {
         "a?s3cret", "a?s3cret==", "a?timeout=s3cret", "a#s3cret", "norikvs://a?tls_ca=-----BEGIN%20s3cret"}) {
     CAPTURE(text);
     CHECK(error_of(text).starts_with("URL"));
-    CHECK(error_of(text).find("s3cret") == std::string::npos);
+    CHECK(!error_of(text).contains("s3cret"));
   }
-  CHECK(error_of("norikv://me:x@a").find("token_file") != std::string::npos);
-  CHECK(error_of("a?token=x").find("holds no secrets") != std::string::npos);
+  CHECK(error_of("norikv://me:x@a").contains("token_file"));
+  CHECK(error_of("a?token=x").contains("holds no secrets"));
 }
 
 TEST_CASE("A socket may be written with three slashes, as any node") {
@@ -184,7 +184,7 @@ TEST_CASE("The error for a usual mistake in a URL names that mistake") {
       {"norikv://db?timeout=2s;shards=4", "& between"}};
   for (const auto& [text, part] : mistakes) {
     CAPTURE(text, error_of(text));
-    CHECK(error_of(text).find(part) != std::string::npos);
+    CHECK(error_of(text).contains(part));
   }
 }
 
@@ -209,8 +209,8 @@ TEST_CASE("A key prefix may have backslashes, apostrophes and other URLs") {
     CHECK(options.key_prefix == prefix);
     CHECK(options.timeout == 2s);
   }
-  CHECK(error_of("a?key_prefix=app;fail_fast=true").find("the parameter fail_fast") != std::string::npos);
-  CHECK(error_of("a?timeout=2s\\&shards=4").find("backslash") != std::string::npos);
+  CHECK(error_of("a?key_prefix=app;fail_fast=true").contains("the parameter fail_fast"));
+  CHECK(error_of("a?timeout=2s\\&shards=4").contains("backslash"));
 }
 
 TEST_CASE("The parameters `fail_fast` and `repeatable` are off by default, and hold before and after `writes`") {

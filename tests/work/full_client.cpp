@@ -149,7 +149,7 @@ core::Request FullClient::request_for(Effect effect, const std::string& key) {
 void FullClient::submit(Effect effect, const std::string& key) {
   core::Request request = request_for(effect, key);
   REQUIRE(flow_.submitter().admit(request));
-  const auto id = static_cast<std::uint64_t>(request.id);
+  const auto id = std::to_underlying(request.id);
   const auto on_result = [this, id](const auto&) { pending_.erase(id); };
   pending_.insert(id);
   flow_.submitter().submit(std::move(request),

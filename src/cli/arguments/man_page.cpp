@@ -70,7 +70,7 @@ std::string roff_option(const OptionDescription& option) {
 std::string roff_command(const CommandDescription& command, const CommandDescription& program) {
   std::string options;
   for (const OptionDescription& option : command.options) {
-    if (std::ranges::find(program.options, option) == program.options.end()) options += roff_option(option);
+    if (!std::ranges::contains(program.options, option)) options += roff_option(option);
   }
   return fmt::format(".SS \"{}\"\n{}.\n{}{}", roff_text(synopsis(command)), roff_text(command.summary), options,
                      roff_paragraphs(command.details));

@@ -75,8 +75,7 @@ Subcommand help_entry(CLI::App& program) {
   const CLI::Option* command = add_text(app, "COMMAND", choices.c_str(), "Without it, the list of commands");
   return {&app, {}, [command, names, &program](const Settings&) -> Command {
             const std::string name = given(command).value_or("");
-            if (!name.empty() && std::ranges::find(names, name) == names.end())
-              throw UsageError{no_command(program, name)};
+            if (!name.empty() && !std::ranges::contains(names, name)) throw UsageError{no_command(program, name)};
             return Show{help_of(program, name)};
           }};
 }

@@ -3,6 +3,7 @@
 #include <atomic>
 #include <deque>
 #include <memory>
+#include <ranges>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -49,14 +50,12 @@ class Batches {
     const auto batch = started_.emplace_back(std::make_shared<Batch>());
     batch->records = std::exchange(gathered_, {});
     bytes_ = 0;
-    std::vector<std::string_view> keys;
-    keys.reserve(batch->records.size());
-    for (const Record& record : batch->records) keys.emplace_back(record.key);
-    client_.get_many(keys, options_, [batch, &stop = work_.stop()](Results results) {
-      batch->results = std::move(results);
-      batch->is_answered = true;
-      stop.wake();
-    });
+    client_.get_many(batch->records | std::views::transform(&Record::key), options_,
+                     [batch, &stop = work_.stop()](Results results) {
+                       batch->results = std::move(results);
+                       batch->is_answered = true;
+                       stop.wake();
+                     });
   }
 
   void finish_oldest() {

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <memory>
 #include <mutex>
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -84,10 +85,7 @@ Operation start_call(Client& client, Write write, BulkOptions options, const std
   const auto ask = [feed](Supply<std::string> supply) {
     feed->ask([supply = std::move(supply)](Result<std::vector<KeyValue>> entries) mutable {
       if (!entries) return supply(tl::make_unexpected(std::move(entries.error())));
-      std::vector<std::string> keys;
-      keys.reserve(entries->size());
-      for (KeyValue& entry : *entries) keys.push_back(std::move(entry.first));
-      supply(std::move(keys));
+      supply(*entries | std::views::keys | std::views::as_rvalue | std::ranges::to<std::vector>());
     });
   };
   return client.remove_many(ask, std::move(options), on_result);

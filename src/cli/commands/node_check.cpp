@@ -4,6 +4,7 @@
 #include <chrono>
 #include <mutex>
 #include <optional>
+#include <ranges>
 #include <utility>
 
 #include <norikv/observer.hpp>
@@ -114,9 +115,7 @@ Outcome<Checks> start_checks(const Target& target) {
 }
 
 std::vector<NodeReport> reports_of(const Checks& checks) {
-  std::vector<NodeReport> reports;
-  for (const NodeCheck& check : checks) reports.push_back(check.report());
-  return reports;
+  return checks | std::views::transform(&NodeCheck::report) | std::ranges::to<std::vector>();
 }
 
 }  // namespace norikv::cli

@@ -77,7 +77,7 @@ void refuse_footer(const Row& row, const TableLayout& table, const InputOptions&
   const std::string_view line = util::trimmed(row.cells.front());
   if (!line.starts_with('(') || !line.ends_with(')') || line.find_first_of("0123456789") != 1) return;
   // In a table of one column the line is a valid row. psql writes a footer only below a header, and without quotes.
-  const bool may_be_key = options.keys_only || table.header.empty() || row.has_quotes || line.find(' ') == line.npos;
+  const bool may_be_key = options.keys_only || table.header.empty() || row.has_quotes || !line.contains(' ');
   if (table.columns == 1 && may_be_key) return;
   throw InputError{row.line, fmt::format("{} looks like a footer, and is no entry: remove that line, which psql omits "
                                          "with -P footer=off",

@@ -183,7 +183,7 @@ JsonFields take_json_scalar(Text& text) {
     }
   } else {
     constexpr std::string_view of_number = "0123456789+-.eE";
-    while (has_more() && of_number.find(static_cast<char>(text.peek())) != std::string_view::npos) take();
+    while (has_more() && of_number.contains(static_cast<char>(text.peek()))) take();
   }
   source.values.emplace_back(begin, source.text.size());
   source.text += '}';

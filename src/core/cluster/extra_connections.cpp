@@ -49,7 +49,7 @@ std::optional<ExtraConnections::Stream> ExtraConnections::on_end(WatchId id) {
 }
 
 void ExtraConnections::retain(const std::vector<std::string>& addresses) {
-  std::erase_if(nodes_, [&](const auto& node) { return std::ranges::find(addresses, node.first) == addresses.end(); });
+  std::erase_if(nodes_, [&](const auto& node) { return !std::ranges::contains(addresses, node.first); });
   std::erase_if(streams_, [this](const auto& open) { return !nodes_.contains(open.second.stream.address); });
 }
 

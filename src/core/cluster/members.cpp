@@ -186,7 +186,7 @@ void Members::drop_unlisted(const std::string& reporter, TimePoint now) {
 void Members::on_changed_report(Entry& member, const std::string& reporter, MemberState from, MemberState to,
                                 TimePoint now) {
   Member& known = member.second;
-  const auto is_up_to_date = [&] { return std::ranges::count(known.up_to_date, reporter) > 0; };
+  const auto is_up_to_date = [&] { return std::ranges::contains(known.up_to_date, reporter); };
   if (to != known.state && supersedes(known.state, from, to) && (now >= known.spread_by || is_up_to_date()))
     change(member, to, now);
   if (now < known.spread_by && util::change_between(from, to) == known.last_change && !is_up_to_date())
@@ -200,7 +200,7 @@ void Members::review(Entry& member, TimePoint now) {
   const MemberState current = member.second.state;
   if (!is_listed(id)) {
     if (current != MemberState::left) change(member, MemberState::left, now);
-    if (std::ranges::count(departed_, id) == 0) departed_.push_back(id);
+    if (!std::ranges::contains(departed_, id)) departed_.push_back(id);
     return;
   }
   review_address(member);

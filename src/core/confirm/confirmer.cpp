@@ -271,7 +271,7 @@ void Confirmer::detect_collision(const Request& request, const CallRecord& call,
   const bool alone = writes_in_lane == 1;  // then no later write can overlap this one
   if (!request.user_idempotency_key) {
     const CollisionDetector::Write write{
-        static_cast<std::uint64_t>(request.id), call.node, version, call.started, now, request.key};
+        std::to_underlying(request.id), call.node, version, call.started, now, request.key};
     const std::optional<CollisionDetector::Write> other = collisions_.find(lane, write);
     if (other && !request.lane && !shards_.is_guess() && !shards_.is_unchecked_hint() && !shards_.is_disproved())
       on_collision(lane, {*other, write, node});

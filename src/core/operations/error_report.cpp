@@ -110,7 +110,7 @@ bool add_unreached(Error& error, const ErrorFacts& facts) {
 /// With a wrong number of shards, writes of one shard collide, and requests go to the leaders of other shards.
 bool may_come_from_shard_count(ErrorCode code, const ErrorFacts& facts) {
   if (code != ErrorCode::deadline_exceeded) return code == ErrorCode::aborted || code == ErrorCode::not_leader;
-  return facts.writes || std::ranges::count(facts.attempts, ErrorCode::not_leader, &Attempt::outcome) > 0;
+  return facts.writes || std::ranges::contains(facts.attempts, ErrorCode::not_leader, &Attempt::outcome);
 }
 
 /// Whether a search for the leader has ended while nodes were refusing, whichever node was asked last.

@@ -9,7 +9,7 @@ namespace {
 template <class Facts>
 Facts facts_of(const Operation& op) {
   Facts facts;
-  facts.operation = static_cast<std::uint64_t>(op.id());
+  facts.operation = std::to_underlying(op.id());
   facts.kind = op.is_probe() ? OperationKind::probe : op.request().kind();
   facts.shard = op.shard();
   facts.trace = op.request().trace;

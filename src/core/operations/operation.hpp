@@ -46,7 +46,7 @@ class Operation {
   [[nodiscard]] Request& request() { return request_; }
   [[nodiscard]] OpId id() const { return request_.id; }
   [[nodiscard]] std::uint32_t shard() const { return request_.shard; }
-  [[nodiscard]] bool is_probe() const { return (static_cast<std::uint64_t>(id()) & probe_id_bit) != 0; }
+  [[nodiscard]] bool is_probe() const { return (std::to_underlying(id()) & probe_id_bit) != 0; }
   /// Whether it is a probe that ends with its leader search.
   [[nodiscard]] bool only_finds_leader() const { return is_probe() && !request_.is_background(); }
   /// Whether its write request is in flight.

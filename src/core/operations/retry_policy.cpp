@@ -101,7 +101,7 @@ Decision RetryPolicy::after_ambiguous(const FailedAttempt& attempt, Route& route
 /// Retries once with the other name of the consistency level. Refusals are counted per node, or two nodes that both
 /// refuse the first name would end the operation before the second name was tried.
 Decision RetryPolicy::after_unknown_level(const FailedAttempt& attempt) {
-  every_dialect_refused_ = std::ranges::count(level_refusals_, attempt.node) > 0;
+  every_dialect_refused_ = std::ranges::contains(level_refusals_, attempt.node);
   if (attempt.request.consistency_text || every_dialect_refused_) return give_up;
   level_refusals_.push_back(attempt.node);
   return {Decision::Kind::repeat};

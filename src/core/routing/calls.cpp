@@ -121,7 +121,7 @@ void Calls::abandon(CallId id, std::optional<Place> place, std::optional<TimePoi
     end_trial(id);
   } else if (cancel_at) {
     env_.out.actions.emplace_back(CancelIfUnsent{id});
-    call.cancel_timer = env_.timers.schedule(*cancel_at, {TimerKind::cancel_call, static_cast<std::uint64_t>(id)});
+    call.cancel_timer = env_.timers.schedule(*cancel_at, {TimerKind::cancel_call, std::to_underlying(id)});
   } else {
     cancel(id);
   }
@@ -159,7 +159,7 @@ std::vector<OpId> Calls::take_queued(const std::vector<std::size_t>& nodes,
                                      const std::unordered_set<std::uint32_t>& shards) {
   std::vector<OpId> operations;
   for (std::size_t node = 0; node < nodes_.size(); ++node) {
-    const bool takes_all = std::ranges::count(nodes, node) > 0;
+    const bool takes_all = std::ranges::contains(nodes, node);
     if (!takes_all && shards.empty()) continue;
     nodes_[node].queue.take_if([&](std::uint32_t shard) { return takes_all || shards.contains(shard); }, operations);
     update_queue_gauge(node);

@@ -53,7 +53,7 @@ class Route {
 
   /// The nodes that have refused the operation since its last pause.
   [[nodiscard]] const std::vector<std::size_t>& refusals() const { return refusals_; }
-  [[nodiscard]] bool refused_by(std::size_t node) const { return std::ranges::count(refusals_, node) > 0; }
+  [[nodiscard]] bool refused_by(std::size_t node) const { return std::ranges::contains(refusals_, node); }
   /// A read that a replica has refused needs the leader from then on.
   void on_refusal(std::size_t node) {
     if (goal_ == Goal::any_replica) goal_ = Goal::leader;

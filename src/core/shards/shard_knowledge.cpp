@@ -42,7 +42,7 @@ void ShardKnowledge::on_view(std::size_t index, const wire::LeaderView& view, bo
   has_leaders_ = has_leaders_ || !view.leaders.empty();
   Node& node = node_at(index);
   const std::vector<std::uint64_t> keys = node.evidence.on_view(view, is_one_node || is_counting_, now);
-  if (search_ && std::ranges::count(keys, search_->key) > 0) search_->is_proven = true;
+  if (search_ && std::ranges::contains(keys, search_->key)) search_->is_proven = true;
   is_stream_refused_ = false;
   follow_evidence(node);
 }

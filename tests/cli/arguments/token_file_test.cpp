@@ -79,7 +79,7 @@ TEST_CASE("a token is the first line of its file that is not blank, without whit
   file.write("open sesame\nand more\n");
   const TokenSource source = read_token_file(file.path, 1s).value();
   CHECK(answer_of(source) == "open sesame");
-  CHECK(answer_of(source, TokenReason::refused).find("a token is one line") != std::string::npos);
+  CHECK(answer_of(source, TokenReason::refused).contains("a token is one line"));
 }
 
 TEST_CASE("a regular file is read again for each token") {
@@ -90,7 +90,7 @@ TEST_CASE("a regular file is read again for each token") {
   CHECK(answer_of(source) == "new");
   test::checked("unlink", ::unlink(file.path.c_str()));
   CHECK(answer_of(source) == "new");  // A client's first token needs no readable file.
-  CHECK(answer_of(source, TokenReason::refused).find("No such file") != std::string::npos);
+  CHECK(answer_of(source, TokenReason::refused).contains("No such file"));
 }
 
 TEST_CASE("after refusals, a file that can't be renewed gives its error and the last token in turn") {
@@ -100,8 +100,7 @@ TEST_CASE("after refusals, a file that can't be renewed gives its error and the 
   const std::array clients{source, source};  // Each copy takes its own turns.
   const auto check_turns = [&](const char* error) {
     for (int round = 0; round < 2; ++round) {
-      for (const TokenSource& client : clients)
-        CHECK(answer_of(client, TokenReason::refused).find(error) != std::string::npos);
+      for (const TokenSource& client : clients) CHECK(answer_of(client, TokenReason::refused).contains(error));
       for (const TokenSource& client : clients) CHECK(answer_of(client, TokenReason::refused) == "sesame");
     }
   };
@@ -120,14 +119,14 @@ TEST_CASE("the error for a file without a valid token names the option and the r
     const Failure failure = failure_of(file.path);
     CHECK(failure.exit_code == ExitCode::usage);
     CHECK(failure.message.starts_with("--token-file: "));
-    CHECK(failure.message.find(why) != std::string::npos);
-    CHECK(failure.message.find("same") == std::string::npos);
+    CHECK(failure.message.contains(why));
+    CHECK(!failure.message.contains("same"));
   }
 }
 
 TEST_CASE("the error for an unreadable file gives the reason") {
-  CHECK(failure_of("/nowhere/token").message.find("No such file") != std::string::npos);
-  CHECK(failure_of("/tmp").message.find("directory") != std::string::npos);
+  CHECK(failure_of("/nowhere/token").message.contains("No such file"));
+  CHECK(failure_of("/tmp").message.contains("directory"));
   CHECK(failure_of("/dev/zero").exit_code == ExitCode::usage);
 }
 
@@ -154,7 +153,7 @@ TEST_CASE("reading a pipe without a writer times out") {
   test::checked("mkfifo", ::mkfifo(pipe.path.c_str(), 0600));
   const Failure failure = failure_of(pipe.path, 20ms);
   CHECK(failure.exit_code == ExitCode::unreachable);
-  CHECK(failure.message.find("within 20 ms") != std::string::npos);
+  CHECK(failure.message.contains("within 20 ms"));
 }
 
 }  // namespace norikv::token_file_test

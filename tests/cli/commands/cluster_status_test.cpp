@@ -70,7 +70,7 @@ NodeReport down(std::string address) {
   return report;
 }
 
-bool contains(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
+bool contains(const std::string& text, const std::string& part) { return text.contains(part); }
 
 }  // namespace
 

@@ -51,7 +51,7 @@ void check_refusal(const std::string& file, int line, const std::string& cause, 
   const std::string message = refusal(bytes_of(file), options);
   CAPTURE(file, message);
   CHECK(message.starts_with(std::to_string(line) + ": "));
-  CHECK(message.find(cause) != std::string::npos);
+  CHECK(message.contains(cause));
 }
 
 std::string in_utf16(const std::u16string& text, Encoding order) {
@@ -409,9 +409,9 @@ TEST_CASE("the refusal of an object that wraps its entries names the array and a
   check_refusal(R"({"ports":[1,2],"text":"[{}]"})", 1, "): name the field with --key-field");
   const std::string too_long = R"({"total":1,"items":[{"value":")" + std::string(max_record_bytes, 'x') + R"("}]})";
   const std::string message = refusal(bytes_of(too_long));
-  CHECK(message.find("jq -c .items (jq up to 1.6 rounds numbers of more than 15 digits") != std::string::npos);
+  CHECK(message.contains("jq -c .items (jq up to 1.6 rounds numbers of more than 15 digits"));
   // A large map whose values are arrays of objects begins in the same way.
-  CHECK(message.find("--format json-map") != std::string::npos);
+  CHECK(message.contains("--format json-map"));
 }
 
 TEST_CASE("the refusal of a record inside an array names no filter for jq, which would not work") {
@@ -420,8 +420,8 @@ TEST_CASE("the refusal of a record inside an array names no filter for jq, which
        {std::string{R"([{"id":1,"tags":[{"name":"a"}]}])"}, std::string{R"([{"kvs":[{}]}])"}, too_long}) {
     const std::string message = refusal(bytes_of(file));
     CAPTURE(message);
-    CHECK(message.find("--format json-map") != std::string::npos);
-    CHECK(message.find("through jq") == std::string::npos);
+    CHECK(message.contains("--format json-map"));
+    CHECK(!message.contains("through jq"));
   }
 }
 
@@ -481,7 +481,7 @@ TEST_CASE("a compressed file is named as such") {
                                                                        {"\x28\xb5\x2f\xfd", "zstdcat"},
                                                                        {"\x04\x22\x4d\x18", "lz4cat"}}));
   check_refusal(start + "\x01\x02", 1, "through " + tool);
-  CHECK(refusal(bytes_of(start, 1), {.keys_only = true}).find("compressed") != std::string::npos);
+  CHECK(refusal(bytes_of(start, 1), {.keys_only = true}).contains("compressed"));
   CHECK(entries_of("BZh9,1\n", {.has_header = false}) == Entries{{"BZh9", "1"}});
 }
 
@@ -496,7 +496,7 @@ TEST_CASE("a file of --failed is read right under the options of the first impor
                                                                {.skip_lines = 1},
                                                                {.whole_record = true}}) {
     CHECK(entries_of(file, options) == Entries{{"Gr\u00fc\u00dfe", "8080"}});
-    CHECK(EntryReader{bytes_of(file), options}.note().find("ignored") != std::string::npos);
+    CHECK(EntryReader{bytes_of(file), options}.note().contains("ignored"));
   }
   CHECK(EntryReader{bytes_of(file), {}}.note().empty());
 }
@@ -530,7 +530,7 @@ TEST_CASE("endless input is refused at a limit") {
                                                                                       {"{\"key\":", '[', "256"}}));
   const std::string message = refusal(endless(start, filler));
   CAPTURE(message);
-  CHECK(message.find(cause) != std::string::npos);
+  CHECK(message.contains(cause));
 }
 
 TEST_CASE("sizes are checked as the client would, with the key prefix") {

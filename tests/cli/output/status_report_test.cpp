@@ -69,11 +69,12 @@ TEST_CASE("status shows how many nodes have each shard, and the members") {
   ClusterStatus status = two_nodes();
   status.copies = {{1, {2}}, {2, {0, 1}}};
   status.members = {{"a", "a:1", MemberState::alive, {"a:1", "b:1"}}, {"x", "x:1", MemberState::failed, {"b:1"}}};
-  CHECK(to_text(status).find("on 1 of 2 nodes: shard 2\n"
-                             "on 2 of 2 nodes: shards 0-1\n\n"
-                             "member  state      reported by\n"
-                             "a       alive      a:1, b:1\n"
-                             "x       failed     b:1\n") != std::string::npos);
+  CHECK(
+      to_text(status).contains("on 1 of 2 nodes: shard 2\n"
+                               "on 2 of 2 nodes: shards 0-1\n\n"
+                               "member  state      reported by\n"
+                               "a       alive      a:1, b:1\n"
+                               "x       failed     b:1\n"));
   CHECK(to_json(status).ends_with(
       R"({"id":"x","address":"x:1","state":"failed","reported_by":["b:1"]}],"shards_unconfirmed":false})"));
 }

@@ -236,8 +236,8 @@ TEST_CASE("Members: what a peer said before its own restart revives no replaced 
   std::string events = a_first ? start_a() : start_b();
   events += a_first ? start_b() : start_a();
   events += hosts.view("B", {{"b", "B", "unknown"}});
-  CHECK(events.find("x recovered") == std::string::npos);
-  CHECK(events.find("x joined") == std::string::npos);
+  CHECK(!events.contains("x recovered"));
+  CHECK(!events.contains("x joined"));
   CHECK(hosts.list() == "b alive B;y alive A;");
 }
 

@@ -39,7 +39,7 @@ ErrorFacts timeout_behind_search(std::vector<Attempt> attempts) {
   return facts;
 }
 
-bool says(const Error& error, const std::string& words) { return error.message.find(words) != std::string::npos; }
+bool says(const Error& error, const std::string& words) { return error.message.contains(words); }
 
 }  // namespace
 

@@ -272,8 +272,8 @@ TEST_CASE("A write whose key may not be read fails, and its error names the opti
   REQUIRE(put.failed_with(ErrorCode::permission_denied));
   CHECK(put.error().maybe_applied == is_sent);
   CHECK(put.error().cause == ErrorCause::read_denied);
-  CHECK(put.error().message.find("confirm=never") != std::string::npos);
-  CHECK(put.error().message.find("this token may only write") != std::string::npos);
+  CHECK(put.error().message.contains("confirm=never"));
+  CHECK(put.error().message.contains("this token may only write"));
   CHECK(script.quiet());
 }
 
@@ -434,7 +434,7 @@ TEST_CASE("An entry that is found after the node was gone may be older than the 
   script.read_back(found("had expired", 2));
   REQUIRE(put.failed_with(ErrorCode::aborted));
   CHECK(put.error().maybe_applied);
-  CHECK(put.error().message.find("the write was acknowledged, but could not be confirmed") != std::string::npos);
+  CHECK(put.error().message.contains("the write was acknowledged, but could not be confirmed"));
 }
 
 TEST_CASE("A write that was not answered is repeated at the leader that does not have it") {

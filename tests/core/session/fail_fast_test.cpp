@@ -113,8 +113,8 @@ TEST_CASE("The error of wait_ready does not name an outage that is over") {
   const auto ready = script.wait_ready(Need::any_node, 100ms);
   script.wait(100ms);
   REQUIRE(ready.failed_with(ErrorCode::deadline_exceeded));
-  CHECK(ready.error().message.find("refused") == std::string::npos);
-  CHECK(ready.error().message.find("silent") != std::string::npos);
+  CHECK(!ready.error().message.contains("refused"));
+  CHECK(ready.error().message.contains("silent"));
 }
 
 TEST_CASE("Without views and requests, the client reconnects until the node is back") {

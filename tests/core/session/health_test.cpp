@@ -145,7 +145,7 @@ TEST_CASE("An error names the number of shards only if a view has shown it to be
   script.claims(0, {0, 1, is_wrong ? 16U : 15U});
   const auto write = script.put(0, {.timeout = 1s});
   script.wait(1s);
-  CHECK((write.error().message.find("does not have 16 shards") != std::string::npos) == is_wrong);
+  CHECK((write.error().message.contains("does not have 16 shards")) == is_wrong);
 }
 
 TEST_CASE("A write that found no leader says so, although one node was unreachable") {
@@ -154,7 +154,7 @@ TEST_CASE("A write that found no leader says so, although one node was unreachab
   for (; write.pending(); script.wait(50ms)) {
     for (const OnWire& probe : script.unanswered()) script.answer(probe, probe.node == 0 ? not_leader() : not_sent());
   }
-  CHECK(write.error().message.find("no node that answers leads") != std::string::npos);
+  CHECK(write.error().message.contains("no node that answers leads"));
 }
 
 TEST_CASE("A refused write blames its key only if most of the queue waits for that key") {

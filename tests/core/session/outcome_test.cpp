@@ -156,7 +156,7 @@ TEST_CASE("An unconfirmed put is sent again if it is repeatable, and otherwise i
     script.answer(script.expect(a_get), found("value", 2));
     CHECK(put.succeeded());
   } else {
-    CHECK(put.error().message.find("repeatable") != std::string::npos);
+    CHECK(put.error().message.contains("repeatable"));
   }
 }
 
@@ -252,7 +252,7 @@ TEST_CASE("A shard that drops every write is named in the errors, and in one war
     }
     CHECK(put.failed_with(ErrorCode::aborted));
     CHECK_FALSE(put.error().maybe_applied);
-    CHECK(put.error().message.find("never stored (see docs/server.md") != std::string::npos);
+    CHECK(put.error().message.contains("never stored (see docs/server.md"));
   }
   REQUIRE(script.warnings.size() == 1);
   CHECK(script.warnings.front().kind == WarningKind::writes_dropped);
@@ -270,7 +270,7 @@ TEST_CASE("A shard that drops new keys is noticed although it answers too slowly
       script.answer(script.unanswered().at(0), answer);
     }
     CHECK(put.error().maybe_applied);
-    CHECK((put.error().message.find("never stored") != std::string::npos) == (i >= 3));
+    CHECK((put.error().message.contains("never stored")) == (i >= 3));
     CHECK((put.error().advice() == Advice::do_not_retry) == (i == 6));
   }
   CHECK(script.warnings.size() == 1);
@@ -288,7 +288,7 @@ TEST_CASE("Keys that a very late read-back does not find are no sign of a shard 
     script.wait(500ms);
     script.answer(script.unanswered().at(0), missing());
     CHECK(put.error().maybe_applied);
-    CHECK(put.error().message.find("never stored") == std::string::npos);
+    CHECK(!put.error().message.contains("never stored"));
   }
   CHECK(script.warnings.empty());
 }

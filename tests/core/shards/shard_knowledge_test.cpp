@@ -61,7 +61,7 @@ struct World {
     for (int i = 0; i < 200; ++i) {
       const std::uint64_t key = random();
       const std::uint32_t shard = jump_hash(key, shards);
-      if (!open.contains(shard) && std::ranges::count(may_open(key), shard) == 0) return false;
+      if (!open.contains(shard) && !std::ranges::contains(may_open(key), shard)) return false;
     }
     return true;
   }

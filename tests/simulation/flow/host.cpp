@@ -65,7 +65,7 @@ core::Request FlowHost::request_of(std::uint64_t number, const std::string& valu
 std::uint64_t FlowHost::submit(std::uint64_t number, const std::string& value, Duration timeout,
                                core::Callback callback, UpdateFunction update) {
   core::Request request = request_of(number, value);
-  const auto id = static_cast<std::uint64_t>(request.id);
+  const auto id = std::to_underlying(request.id);
   if (request.conditional) request.conditional->update = std::move(update);
   submit(std::move(request), timeout, std::move(callback));
   return id;

@@ -58,7 +58,7 @@ const FlowMutation all_of_flow[] = {
     {"the writes of a busy key overtake each other",
      [](core::Request& request) {
        request.ordered_by_key = true;
-       request.key = static_cast<std::uint64_t>(request.id);
+       request.key = std::to_underlying(request.id);
      }},
     {"an update function is applied twice",
      [](core::Request& request) {

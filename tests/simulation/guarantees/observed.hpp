@@ -126,8 +126,7 @@ struct ObservedOperation {
   [[nodiscard]] bool pending() const { return told == 0; }
   [[nodiscard]] bool succeeded() const { return told > 0 && !error; }
   [[nodiscard]] bool has_failed_fast() const {
-    return error && error->code == ErrorCode::unavailable &&
-           error->message.find("every node is down") != std::string::npos;
+    return error && error->code == ErrorCode::unavailable && error->message.contains("every node is down");
   }
   [[nodiscard]] bool failed_without_effect() const { return error && !error->maybe_applied; }
   [[nodiscard]] bool is_write() const { return writes(method); }

@@ -112,8 +112,7 @@ void SharedGuarantees::check_is_removed(std::size_t client, const std::string& k
 
 void SharedGuarantees::check_lock_is_left(std::size_t client, const std::optional<std::string>& lock) {
   const std::string& owner = clients_[client].owner_field_;
-  if (lock && lock->find("state=free;") == std::string::npos && !owner.empty() &&
-      lock->find(owner) != std::string::npos)
+  if (lock && !lock->contains("state=free;") && !owner.empty() && lock->contains(owner))
     fail("lock-left", fmt::format("client {} was closed, and has left the lock at {}", client, *lock));
 }
 

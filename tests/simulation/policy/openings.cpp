@@ -18,7 +18,7 @@ void Policy::check_opening(OnWire& latest, const core::Call& call, const core::C
   const auto node = static_cast<std::size_t>(state.find(call.address));
   latest.opens_its_shard =
       latest.runs_on &&
-      std::ranges::count(state.shard_knowledge().may_open(node, latest.shard, latest.key), latest.shard) > 0;
+      std::ranges::contains(state.shard_knowledge().may_open(node, latest.shard, latest.key), latest.shard);
   latest.overdue = agenda_.now() + scenario_.options.retry.attempt_timeout;
   if (!latest.cold) return;
   const std::string place = "shard " + std::to_string(latest.shard) + " on " + call.address;

@@ -66,7 +66,7 @@ class Askers final : public transport::h2::LookupOwner, public loop::TurnHandler
 
  private:
   void on_lookup(std::vector<transport::h2::Endpoint>, std::string error) override {
-    ++(error.find(gai_strerror(EAI_NONAME)) != std::string::npos ? answered : refused);
+    ++(error.contains(gai_strerror(EAI_NONAME)) ? answered : refused);
   }
   void on_turn() override {}
 
