@@ -17,7 +17,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
 FIRST_RELEASE = "a301804"
-PYTHON_TOOLS = ["ruff==0.17.8", "mypy==2.5.0"]
+PYTHON_TOOLS = ["ruff==0.17.9", "mypy==2.5.0"]
 # Files that need an optional library, each with a source that is built only if that library is installed.
 TRACING, PARSER = ROOT / "examples" / "tracing.cpp", ROOT / "examples" / "http_service" / "request_parser.cpp"
 ASIO_ADAPTER, ASIO_TEST = ROOT / "examples" / "asio_adapter.hpp", ROOT / "tests" / "examples" / "asio_adapter_test.cpp"

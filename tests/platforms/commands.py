@@ -9,7 +9,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 WORK = ROOT / "build-platforms"
 # Zig is Clang with libc++, musl and the headers of macOS. Debian's Meson is too old to know its linker.
-TOOLS = ["ziglang==0.14.1", "meson==1.7.2"]
+TOOLS = ["ziglang==0.17.1", "meson==1.13.1"]
 
 
 def run(*command, cwd=ROOT, timeout=None, **variables):

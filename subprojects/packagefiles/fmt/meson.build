@@ -1,4 +1,4 @@
-project('fmt', 'cpp', version: '9.1.0', license: 'MIT', meson_version: '>=1.0.0', default_options: ['cpp_std=c++17'])
+project('fmt', 'cpp', version: '11.1.1', license: 'MIT', meson_version: '>=1.0.0', default_options: ['cpp_std=c++17'])
 
 fmt_include = include_directories('include', is_system: true)
 fmt_lib = static_library('fmt', 'src/format.cc', 'src/os.cc', include_directories: fmt_include, cpp_args: '-w', pic: true,

@@ -1,4 +1,4 @@
-project('xxhash', 'c', version: '0.8.1', license: 'BSD-2-Clause', meson_version: '>=1.0.0')
+project('xxhash', 'c', version: '0.8.3', license: 'BSD-2-Clause', meson_version: '>=1.0.0')
 
 # Recent versions of Meson can configure this wrap for the build machine of a cross build. Then is_cross_build() is false,
 # and only build.c_args may exist. An ordinary native build has that option too, except with Meson 1.8.0.
@@ -13,7 +13,7 @@ foreach flag : user_flags
     optimization_flag = flag
   endif
 endforeach
-# With -Og, GCC 12 fails to inline functions that xxHash marks as always_inline. Optimised builds keep those marks for speed.
+# With -Og, GCC fails to inline functions that xxHash marks as always_inline. Optimised builds keep those marks for speed.
 inline_args = optimization_flag == '-Og' ? ['-DXXH_NO_INLINE_HINTS=1'] : []
 
 xxhash_lib = static_library('xxhash', 'xxhash.c', c_args: ['-w', inline_args], pic: true, override_options: ['werror=false'])

@@ -121,6 +121,16 @@ class Wraps(Parent):
             print(f"conformance with {transport}: {counts}", flush=True)
             self.assertRegex(counts, r"^[1-9]\d+ passed, 0 failed")
 
+    def check_command(self) -> None:
+        """The command also needs the wraps of CLI11 and nlohmann/json."""
+        self.meson("configure", self.out, "-Dnorikv:cli=enabled")
+        program = "subprojects/norikv/src/cli/norikv"
+        run("ninja", "-C", self.out, program, PYTHONPATH=self.tools)
+        entries = self.project / "entries.json"
+        entries.write_text('{"imported": "value"}')
+        run(self.out / program, "--url", f"norikv://{OUTSIDE_NODE}", "import", "--format", "json-map", entries, timeout=LIMIT)
+        self.assertEqual(run(self.out / program, "--url", f"norikv://{OUTSIDE_NODE}", "get", "imported", timeout=LIMIT).strip(), "value")
+
     def check_without_grpc(self, meson: str, *options: str) -> None:
         self.assertNotIn("abseil", self.build(meson, "-Dnorikv:grpc=disabled", *options))
         self.check_client(f"norikv://{OUTSIDE_NODE}")
@@ -130,6 +140,7 @@ class Wraps(Parent):
         self.assertEqual(self.build("newest").count("-Dnorikv:grpc=disabled"), 1)
         self.check_transports()
         self.check_conformance()
+        self.check_command()
 
     def test_without_grpc(self) -> None:
         """the newest Meson builds the parent without gRPC, and its installed program runs without the build folder"""
