@@ -76,12 +76,8 @@ python3-venv|python:ensurepip|installs the newest Meson and the validators of th
 deploy_needs=$venv_needs'
 shellcheck|command:shellcheck|checks the start script
 '
-arm64_needs='
-g++-aarch64-linux-gnu|command:aarch64-linux-gnu-g++|compiles for arm64
-'
 mingw_needs='
-g++-mingw-w64-x86-64-posix|command:x86_64-w64-mingw32-g++-posix|compiles for Windows
-libz-mingw-w64-dev|file:/usr/x86_64-w64-mingw32/lib/libz.a|zlib for Windows
+mingw-w64-common|package:mingw-w64-common|has the notices of MinGW's runtime
 lld|command:ld.lld|links for Windows
 '$source_needs
 wine_needs='
@@ -276,7 +272,7 @@ require_node() {
 
 require_micromamba() {
   present command:micromamba ||
-    fail "platforms $1 needs the program micromamba on PATH. It is one file: bin/micromamba in conda-forge's package micromamba"
+    fail "$1 needs the program micromamba on PATH. It is one file: bin/micromamba in conda-forge's package micromamba"
 }
 
 # Sets `formatter`. Other versions than 14 format differently. Where the system does not offer it, as on Debian 13, it

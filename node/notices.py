@@ -19,13 +19,13 @@ COMMON_LICENSES = Path("/usr/share/common-licenses")
 SPDX = "SPDX-License-Identifier: "
 ADDON_PACKAGES = ["libexpected-dev", "libfmt-dev", "libnghttp2-dev", "libprotobuf-dev", "libssl-dev", "libxxhash-dev", "zlib1g-dev"]
 # GCC's runtime is linked too, but its licence has an exception under which it needs no notice.
-WINDOWS_PACKAGES = [*(package for package in ADDON_PACKAGES if package != "zlib1g-dev"), "libz-mingw-w64-dev", "mingw-w64-common"]
+WINDOWS_PACKAGES = [*ADDON_PACKAGES, "mingw-w64-common"]
 # By source package: the licences of the code that is linked. Debian's files also list those of tests and build scripts.
 LICENSES = {
     "abseil": ["Apache-2.0"], "c-ares": ["MIT", "ISC"], "cli11": ["BSD-3-Clause"],
     "fmtlib": ["MIT"], "grpc": ["Apache-2.0", "BSD-3-Clause", "MIT"], "libuv1": ["MIT", "ISC", "BSD-2-Clause"], "nghttp2": ["MIT"],
     "nlohmann-json3": ["MIT"], "openssl": ["Apache-2.0"], "protobuf": ["BSD-3-Clause"], "re2": ["BSD-3-Clause", "dtoa"],
-    "tl-expected": ["CC0-1.0"], "xxhash": ["BSD-2-Clause"], "zlib": ["Zlib"], "libz-mingw-w64": ["Zlib"],
+    "tl-expected": ["CC0-1.0"], "xxhash": ["BSD-2-Clause"], "zlib": ["Zlib"],
     "mingw-w64": ["ZPL-2.1", "MIT", "BSD-3-Clause"], "libzstd": ["BSD-3-Clause"],
 }
 # Debian's binary packages lack these. The Apache licence requires NOTICE files; Abseil and OpenSSL have none.

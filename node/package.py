@@ -20,8 +20,8 @@ import notices
 import packed_documents
 
 SOURCE = Path(__file__).resolve().parent
-# By the field e_machine of ELF: the architecture's name in Node and in GNU's tools.
-MACHINES = {62: ("x64", "x86_64"), 183: ("arm64", "aarch64")}
+# By the field e_machine of ELF: the architecture's name in Node.
+MACHINES = {62: "x64", 183: "arm64"}
 # On Windows a package manager starts a command by pasting its first line into a batch file, followed by the path of the
 # script, and there is no /bin/sh. cmd.exe knows neither # nor single quotes: it discards the error about /bin/sh, and
 # goes on to run norikv.bin.js. Linux reads at most 256 bytes of the line, so it sees only /bin/sh. pnpm pastes the line
@@ -39,21 +39,20 @@ class Addon:
     file: Path
     platform: str  # as in Node: linux-x64
     glibc: str | None  # the oldest version that has all its symbols
-    strip: str | None  # the program that can strip it
+    needs_strip: bool = False  # Meson strips those of cross builds when it links them.
 
 
 def describe(file: Path, host: str) -> Addon:
     """Only add-ons for Windows x64, or for Linux on one of MACHINES, may be for another platform than `host`."""
     content = file.read_bytes()
     if content.startswith(b"MZ"):
-        return Addon(file, "win32-x64", None, shutil.which("x86_64-w64-mingw32-strip"))
+        return Addon(file, "win32-x64", None)
     machine = MACHINES.get(int.from_bytes(content[18:20], "little")) if content.startswith(b"\x7fELF") else None
     if machine is None:
-        return Addon(file, host, None, None)
-    platform = f"linux-{machine[0]}"
+        return Addon(file, host, None)
+    platform = f"linux-{machine}"
     minors = [int(minor) for minor in re.findall(rb"\0GLIBC_2\.(\d+)", content)]
-    strip = shutil.which("strip" if platform == host else f"{machine[1]}-linux-gnu-strip")
-    return Addon(file, platform, f"2.{max(minors)}" if minors else None, strip)
+    return Addon(file, platform, f"2.{max(minors)}" if minors else None, needs_strip=platform == host)
 
 
 def store(addons: list[Addon], dist: Path) -> None:
@@ -62,8 +61,8 @@ def store(addons: list[Addon], dist: Path) -> None:
     for addon in addons:
         name = f"{addon.platform}.node"
         shutil.copy(addon.file, dist / name)
-        if addon.strip:
-            output(addon.strip, name, cwd=dist)
+        if addon.needs_strip:
+            output("strip", name, cwd=dist)
         entries += f'  "{addon.platform}": {{ glibc: {json.dumps(addon.glibc)}, load: () => require("./{name}") }},\n'
     (dist / "addons.js").write_text(f"exports.addons = {{\n{entries}}};\n")
 

@@ -1,11 +1,15 @@
 #!/usr/bin/env bash
 # windows_libraries.sh DIR: cross-compiles the static libraries for Windows x64 with MinGW-w64, from Debian's source packages.
-# It also makes the import library of node.exe, and writes Meson's DIR/cross.ini. A library that is there is kept.
+# It installs conda-forge's GCC in DIR/gcc, makes the import library of node.exe, and writes Meson's DIR/cross.ini. A library that
+# is there is kept.
 set -euo pipefail
 apt=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)/private_apt.sh
-triplet=x86_64-w64-mingw32
 mkdir -p "$1"/{include,lib,pkgconfig}
 cd "$1"
+tool=$PWD/gcc/bin/x86_64-w64-mingw32
+[[ -x $tool-g++ ]] || micromamba create --yes --quiet --prefix "$PWD/gcc" --override-channels --channel conda-forge gxx_impl_win-64=15
+runtime=(gcc/conda-meta/mingw-w64-ucrt-x86_64-crt-git-*.json)
+echo "$(sed -n 's/^ *"version": "\([^"]*\)".*/\1/p' "${runtime[0]}"), as conda-forge has built it" >mingw-w64.version
 
 # describe MODULE VERSION LIBRARIES [FLAGS]
 describe() {
@@ -30,7 +34,7 @@ archive() {
   # Some of these sources declare a version of CMake that is older than CMake 4 accepts.
   cmake -S "$source" -B "build-$name" -G Ninja -DCMAKE_BUILD_TYPE=Release -DCMAKE_SYSTEM_NAME=Windows \
     -DCMAKE_{C,CXX}_FLAGS=-w -DCMAKE_{C,CXX}_FLAGS_RELEASE='-O2 -DNDEBUG' -DCMAKE_POLICY_VERSION_MINIMUM=3.5 \
-    -DCMAKE_C_COMPILER=$triplet-gcc-posix -DCMAKE_CXX_COMPILER=$triplet-g++-posix "$@"
+    -DCMAKE_C_COMPILER="$tool-gcc" -DCMAKE_CXX_COMPILER="$tool-g++" -DCMAKE_RC_COMPILER="$tool-windres" "$@"
   cmake --build "build-$name" --target "$target"
   find "build-$name" -name "lib$name*.a" -exec cp {} "lib/lib$name.a" ';'
 }
@@ -68,7 +72,7 @@ if [[ ! -f pkgconfig/openssl.pc ]]; then
   tar -xf "openssl_$version.orig.tar.gz"
   # It loads no configuration and no module, because on Windows any user may be able to create their default folders.
   (cd "openssl-$version" &&
-    ./Configure mingw64 CC=$triplet-gcc-posix AR=$triplet-ar RANLIB=$triplet-ranlib CFLAGS='-O2 -w' \
+    ./Configure mingw64 CC="$tool-gcc" AR="$tool-ar" RANLIB="$tool-ranlib" CFLAGS='-O2 -w' \
       --openssldir='C:/Program Files/Common Files/SSL' no-{autoload-config,dso,engine,module,shared,tests,ui-console} \
       no-{aria,bf,blake2,camellia,cast,cmp,cms,comp,ct,des,dsa,dtls,ec2m,idea,legacy,md4,ocb,ocsp,rc2,rc4,rmd160} \
       no-{scrypt,seed,siphash,siv,sm2,sm3,sm4,srp,srtp,ts,whirlpool} &&
@@ -77,10 +81,13 @@ if [[ ! -f pkgconfig/openssl.pc ]]; then
   cp -R "openssl-$version/include/openssl" include
   describe openssl "$version" '-lssl -lcrypto -lws2_32 -lcrypt32'
 fi
+if [[ ! -f pkgconfig/zlib.pc ]]; then
+  fetch zlib
+  (cd zlib-*/ && "$tool-gcc" -O2 -w -c ./*.c && "$tool-ar" rcs ../lib/libz.a ./*.o && cp zconf.h zlib.h ../include)
+  describe zlib "$(sed -n 's/^#define ZLIB_VERSION "\(.*\)"/\1/p' include/zlib.h)" -lz
+fi
 
-# Debian has zlib for MinGW. The others are only headers.
-cp /usr/$triplet/lib/libz.a lib
-describe zlib "$(sed -n 's/^#define ZLIB_VERSION "\(.*\)"/\1/p' /usr/$triplet/include/zlib.h)" -lz
+# These are only headers.
 ln -sf /usr/include/{tl,xxhash.h,catch2} include
 describe libxxhash "$(pkg-config --modversion libxxhash)" ''
 describe catch2 "$(pkg-config --modversion catch2)" ''
@@ -92,7 +99,7 @@ if [[ ! -f pkgconfig/node-exe.pc ]]; then
     printf 'NAME node.exe\nEXPORTS\n'
     grep -ohE '\b(napi|node_api|uv)_\w+\(' "$headers"/{js_native_api,node_api}.h include/uv.h | tr -d '(' | sort -u
   } >node.def
-  $triplet-dlltool --input-def node.def --dllname node.exe --output-lib lib/libnode-exe.a
+  "$tool-dlltool" --input-def node.def --dllname node.exe --output-lib lib/libnode-exe.a
   describe node-exe 1 -lnode-exe -DBUILDING_NODE_EXTENSION
 fi
 
@@ -100,16 +107,15 @@ fi
 printf '*linker:\nld.lld\n' >lld.specs
 cat >cross.ini <<END
 [binaries]
-cpp = ['$triplet-g++-posix', '-specs=$PWD/lld.specs', '-fno-use-linker-plugin', '-isystem$PWD/include']
-ar = '$triplet-ar'
-strip = '$triplet-strip'
+cpp = ['$tool-g++', '-specs=$PWD/lld.specs', '-fno-use-linker-plugin', '-isystem$PWD/include']
+ar = '$tool-ar'
+strip = '$tool-strip'
 pkgconfig = 'pkg-config'
 [properties]
 pkg_config_libdir = '$PWD/pkgconfig'
 needs_exe_wrapper = true
 [built-in options]
-# In C++23 the headers of g++ 12 define type_info::operator==, which its static libstdc++ has too (GCC bug 110572).
-cpp_link_args = ['-static', '-Wl,--allow-multiple-definition']
+cpp_link_args = ['-static']
 # A DLL would get a second copy of the static libuv, which the program's loop does not initialise.
 default_library = 'static'
 [host_machine]

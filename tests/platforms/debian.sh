@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # debian.sh SUITE BUNDLE GCC: in a minimal Debian, an ordinary user with sudo clones the git bundle, and runs the commands at the
-# top of the README. The folder GCC becomes that user's ~/gcc-16. It needs root; `./dev platforms debian` calls it.
+# top of the README. Then the user links the command as `./dev node` does, which needs no Node. The folder GCC becomes that user's
+# ~/gcc-16. It needs root; `./dev platforms debian` calls it.
 set -euo pipefail
 suite=$1 bundle=$2 gcc=$3
 # shellcheck source=tests/platforms/minimal_debian.sh
@@ -22,6 +23,11 @@ eval "$(sed -n '/^## GCC 16$/,/^## P/{/^export /p}' docs/building.md)"
 echo "as $(id -un) on $(. /etc/os-release && echo "$PRETTY_NAME")"
 bash -ex ../readme-commands
 grep '^C++ compiler for the host machine: .* 16\.' build/dev-logs/setup.log
+./dev cli --version
+sudo apt-get install -qq --no-install-recommends cmake dpkg-dev >/dev/null
+node/static_libraries.sh build-node/libraries >build/dev-logs/static-libraries.log
+python3 node/command/link.py build build-node/libraries build-node/norikv
+build-node/norikv --version
 EOF
 chmod 644 "$system/commands"
 

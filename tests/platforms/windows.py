@@ -129,9 +129,10 @@ class Node(unittest.TestCase):
 
     def test_imports(self):
         """the add-on needs no DLL but those of Windows, and has no libuv of its own"""
-        imports = run("x86_64-w64-mingw32-objdump", "--private-headers", ADDON)
-        allowed = {"advapi32.dll", "crypt32.dll", "kernel32.dll", "msvcrt.dll", "user32.dll", "ws2_32.dll"}
-        self.assertEqual({name.lower() for name in re.findall(r"DLL Name: (\S+)", imports)} - allowed, {"node.exe"})
+        imports = run(BUILD / "libraries" / "gcc" / "bin" / "x86_64-w64-mingw32-objdump", "--private-headers", ADDON)
+        allowed = {"advapi32.dll", "crypt32.dll", "kernel32.dll", "user32.dll", "ws2_32.dll"}
+        names = {name.lower() for name in re.findall(r"DLL Name: (\S+)", imports)}
+        self.assertEqual({name for name in names - allowed if not name.startswith("api-ms-win-crt-")}, {"node.exe"})
         self.assertIn("uv_poll_start", imports)
         self.assertNotIn("PostQueuedCompletionStatus", imports)
 
