@@ -77,7 +77,7 @@ deploy_needs=$venv_needs'
 shellcheck|command:shellcheck|checks the start script
 '
 mingw_needs='
-mingw-w64-common|package:mingw-w64-common|has the notices of MinGW's runtime
+mingw-w64-common|package:mingw-w64-common|has the notices of the runtime of MinGW-w64
 lld|command:ld.lld|links for Windows
 '$source_needs
 wine_needs='
