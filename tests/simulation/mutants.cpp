@@ -19,7 +19,7 @@ namespace {
 using namespace norikv::simulation;
 
 struct Arguments {
-  std::uint64_t seeds = 2000;
+  std::uint64_t seeds = 5000;
   std::uint64_t seed = 0;  // run only this seed
   std::uint64_t only = 0;  // run only this mutation; 0 = all
   std::uint64_t jobs = processors();
