@@ -14,6 +14,15 @@ namespace {
 
 constexpr std::size_t most_nodes = 26;  // their names are letters
 
+/// A correction requires another version than the write beside it, and its copy is the same request again.
+bool corrects(const OnWire& request, const OnWire& earlier) {
+  if (request.method != a_put || earlier.method != a_put || request.about != earlier.about) return false;
+  v1::PutRequest put;
+  v1::PutRequest earlier_put;
+  if (!put.ParseFromString(*request.payload) || !earlier_put.ParseFromString(*earlier.payload)) return false;
+  return earlier.corrects || put.if_match().index() > earlier_put.if_match().index();
+}
+
 }  // namespace
 
 Answer written(std::uint64_t index, std::uint64_t term) {
@@ -442,6 +451,7 @@ void Script::execute(core::Action action) {
     entry.suffix = call->suffix;
     entry.payload = call->payload;
     while (address_of(entry.node) != call->address) REQUIRE(++entry.node < most_nodes);
+    entry.corrects = std::ranges::any_of(on_wire_, [&](const auto& other) { return corrects(entry, other.second); });
     check_start(*call, entry);
     REQUIRE(on_wire_.emplace(call->id, std::move(entry)).second);
   } else if (auto* watch = std::get_if<core::StartWatch>(&action)) {
@@ -487,14 +497,11 @@ void Script::check_start(const core::Call& call, const OnWire& request) const {
     REQUIRE(call.method == state.method);
     std::uint32_t writes = 0;
     bool exclusive = wire::is_admin(call.method);
-    // A correction and its copy run beside the write that they correct.
-    v1::PutRequest put;
-    const bool may_be_correction = call.method == a_put && put.ParseFromString(*call.payload) && put.has_if_match();
     for (const auto& [id, other] : on_wire_) {
       if (core::effect_of(other.method) == core::Effect::read || other.shard != request.shard ||
           wire::is_vector(other.method) != wire::is_vector(call.method))
         continue;
-      if (other.about != request.about || !may_be_correction) ++writes;
+      if (other.about != request.about || !request.corrects) ++writes;
       exclusive = exclusive || wire::is_admin(other.method);
     }
     const std::uint32_t limit = exclusive ? 1 : options_.writes.in_flight_per_shard;

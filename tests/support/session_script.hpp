@@ -180,6 +180,7 @@ struct OnWire {
   core::Metadata metadata{};
   std::string suffix{};  ///< What is appended to the operation's own message.
   wire::Payload payload{};
+  bool corrects = false;  ///< It is a correction, or its copy, and has started beside a write of its operation.
 
   /// Whether it has the time to open its shard.
   [[nodiscard]] bool opens() const { return method == a_get && deadline - started == std::chrono::minutes{1}; }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -48,8 +49,13 @@ class Correction {
     const bool is_prompt = acknowledged_ && now - *acknowledged_ <= server::read_back_window &&
                            *acknowledged_ - first_.sent - round_trip <= server::slowest_prompt_answer;
     const bool is_other = found && found->version == other_;
-    const bool is_first = found && found->value == wire::stored_by(*first_.payload).value;
-    was_first_hidden_ = is_first_over_ && (answer_ == Answer::refused || is_other || (is_prompt && !is_first));
+    const wire::Stored first = wire::stored_by(*first_.payload);
+    const bool is_first = found && found->value == first.value;
+    // After it has expired, the key looks as if the first write had never been stored.
+    const auto age = std::chrono::ceil<std::chrono::milliseconds>(now - first_.sent);
+    const bool may_have_expired = first.ttl_ms > 0 && std::cmp_greater_equal(age.count(), first.ttl_ms);
+    const bool left_no_trace = !may_have_expired && (is_other || (is_prompt && !is_first));
+    was_first_hidden_ = is_first_over_ && (answer_ == Answer::refused || left_no_trace);
   }
 
   [[nodiscard]] const FirstWrite& first() const { return first_; }

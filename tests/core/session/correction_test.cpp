@@ -329,6 +329,14 @@ TEST_CASE("If neither write has been visible, an update goes on as after a confl
   }
 }
 
+TEST_CASE("A first write that may have expired before the read-back may have been visible") {
+  Race script;
+  const auto put = script.put(0, {.expected = Version{0, 3}, .ttl = 30ms});
+  script.recheck();
+  script.commit(script.expect_correction("other"), GENERATE(missing(), found("other", 4)));
+  CHECK(is_uncorrected(put));
+}
+
 TEST_CASE("A correction is sent only at a round trip of up to about 60 ms") {
   Race script;
   const Duration round_trip = GENERATE(60ms, 65ms);
