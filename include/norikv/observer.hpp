@@ -16,7 +16,8 @@
 
 namespace norikv {
 
-/// A W3C trace context, as its two HTTP headers. `traceparent` empty = none.
+/// A W3C trace context, as its two HTTP headers. If `traceparent` is empty or invalid, neither is sent. A `tracestate`
+/// that is invalid or longer than 512 characters is left out.
 struct TraceContext {
   std::string traceparent;  ///< "00-<32 hex digits>-<16 hex digits>-<2 hex digits>", in lower case.
   std::string tracestate;   ///< The vendors' list; may be empty.
@@ -36,7 +37,9 @@ enum class OperationKind : std::uint8_t {
   vector_get,
   transfer_shard,
   snapshot_shard,
-  probe,  ///< A read of the client's own, such as its search for a shard's leader; no callback waits for it.
+  /// A read of the client's own, such as its search for a shard's leader. No callback waits for it, and it has no trace
+  /// context, because it serves many operations.
+  probe,
 };
 
 /// The enumerator's name. [any thread]
@@ -63,7 +66,7 @@ enum class RetryCause : std::uint8_t {
   not_leader,         ///< The node does not lead the shard.
   unavailable,        ///< The request was definitely not sent.
   ambiguous,          ///< The outcome is unknown, and the request is safe to retry.
-  throttled,          ///< The server is out of some resource.
+  throttled,          ///< The server or a proxy asked the client to slow down.
   consistency_level,  ///< The node uses different names for consistency levels.
   unfit,              ///< The node can't serve the request in any way; another one may.
   version_mismatch,   ///< The key has changed since the update read it: another round.
@@ -162,7 +165,8 @@ struct OperationEnd {
   std::shared_ptr<const TraceContext> trace;
 };
 
-/// What the client did in one turn. An iteration of the loop can have several turns, above all if the loop is slow.
+/// What the client did in one turn, which is one batch of its work. An iteration of the loop can have several turns,
+/// above all if the loop is slow.
 struct LoopTurn {
   std::uint64_t client = 0;
   TimePoint at{};

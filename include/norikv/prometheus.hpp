@@ -11,7 +11,7 @@
 #include <norikv/export.hpp>
 #include <norikv/observer.hpp>
 
-// Library norikv-prometheus: client metrics for Prometheus. docs/metrics-reference.md lists them.
+// Library norikv-prometheus: client metrics for Prometheus. docs/reference.md#metrics lists them.
 namespace norikv {
 
 namespace metrics {

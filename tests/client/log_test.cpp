@@ -7,7 +7,7 @@
 
 namespace norikv::log_test {
 
-// What `ClientOptions::log` receives, and at which level. docs/metrics.md lists the lines.
+// What `ClientOptions::log` receives, and at which level. docs/reference.md#log-lines lists the lines.
 using namespace norikv::test;
 
 namespace {

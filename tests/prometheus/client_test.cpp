@@ -8,7 +8,7 @@
 
 namespace norikv::client_test {
 
-// What a real client exports, and that it is what docs/metrics-reference.md promises.
+// What a real client exports, and that it is what docs/reference.md#metrics promises.
 using namespace norikv::test;
 
 namespace {
@@ -52,7 +52,7 @@ std::map<std::string, Promise> promised() {
 
 }  // namespace
 
-TEST_CASE("The metrics of a real client are those of docs/metrics-reference.md") {
+TEST_CASE("The metrics of a real client are those of docs/reference.md") {
   // A shard that is touched first refuses: so there are retries and failed attempts too.
   const Cluster cluster = start({.election = 30ms});
   PrometheusExporter exporter;

@@ -11,11 +11,21 @@ inline constexpr const char* program_more =
     R"(--url, --nodes, --shards, --timeout and --json may appear before or after the command.
 A key or value that begins with a dash goes after `--`:
   norikv put -- -key -value
+As a value or a file, - reads stdin, but it is refused after `--`. A file named - is ./-.
 TIME is a number and its unit: 500ms, 30s, 2m, 12h, 7d.
 
 The other options override the parts of a URL, but --nodes replaces all of NORIKV_URL. It is
 refused if that would drop a key prefix, TLS or a token. The number of shards is found while the
-command works. A given number is a hint that is checked, unless the URL has pin_shards=true.)";
+command works. A given number is a hint that is checked, unless the URL has pin_shards=true.
+`status` and `warm` ignore a URL's timeout and key prefix, and `warm` its fail_fast. A URL's
+repeatable=true acts as --repeatable, except for a `put` with a condition or an idempotency key.
+
+A command prints its result, and then waits for the shards that it has begun to open, even after
+SIGINT or SIGTERM. Only a second signal ends it sooner, which can damage a shard.
+
+Long work shows its progress on stderr if that is a terminal, but `get` and `verify` show none if
+their output goes into a pipe. The commands for many keys, `warm` and `bench` print each kind of
+the client's warnings once.)";
 
 inline constexpr const char* examples = R"(  norikv serve &
   norikv put user:alice hello
@@ -24,22 +34,27 @@ inline constexpr const char* examples = R"(  norikv serve &
   norikv status --url norikv://db1:7447
   norikv help import)";
 
-inline constexpr const char* environment = R"(  NORIKV_URL      URL as --url; it replaces NORIKV_NODES and NORIKV_SHARDS
+inline constexpr const char* environment = R"(  NORIKV_URL      URL as --url; with a URL, NORIKV_SHARDS is ignored
   NORIKV_NODES    HOST:PORT,... as --nodes
   NORIKV_SHARDS   N as --shards, also for `serve`
   NORIKV_TOKEN    TEXT as --token
   TMPDIR          where `verify` and --failed keep the copy of a pipe
-An option takes precedence over a variable. An empty variable counts as not set.)";
+An option takes precedence over a variable. An empty variable counts as not set. Do not give
+both --url and --nodes. If you give neither, set at most one of NORIKV_URL and NORIKV_NODES.)";
 
 inline constexpr const char* exit_codes = R"(  0  done
   1  a key does not exist, a condition of `put` failed, or `status` or `verify` found a problem
   2  wrong usage or input: nothing was written
   3  no node can be reached, or the time ran out
   4  any other error, or a signal ended the work
-On failure, one line on stderr says what to do, unless `status` printed the problems to stdout (1)
-or the reader closed stdout (4). With --json the line is an object with "error", "message" and
-"exit_code", and "cause" if one is known. JSON gives bytes that are not UTF-8 in base64, in a field
-whose name ends in _base64: "value_base64" instead of "value".)";
+On failure, the last line on stderr says what to do. With --json the line is an object with "error",
+"message" and "exit_code", "cause" if one is known, and "maybe_applied":true if the write of a single
+key may have been applied. JSON gives bytes that are not UTF-8 in base64, in a field whose name ends
+in _base64: "value_base64" instead of "value".
+
+There are three exceptions. `status` prints its problems to stdout. With code 1, `verify` and
+`get --keys` end with their summary. If the reader closes stdout, the command ends without a
+message: with 0 for `watch` and --watch, and otherwise with 4.)";
 
 inline constexpr const char* put_more = R"(Prints the new version as TERM:INDEX.
 --json: {"key":"k","version":"0:7"}
@@ -73,7 +88,9 @@ A missing key: exit code 1 and nothing on stdout.
 
 With several keys, or --keys, it prints key, tab and value in one line per key, in their order, and
 names each missing key on stderr. Keys and values have \xNN for backslashes, control characters and
-bytes that are not UTF-8. Use --json for programs: `import` reads it without options.
+bytes that are not UTF-8. Use --json for programs: `import` reads it without options. The lines
+need `import --no-header --format escaped-tsv`, and --encoding bytes for binary data. Only JSON can
+hold the empty key. `norikv help del` describes the file of --keys.
 --json: {"key":"k","value":"v","version":"0:7"}
 
 --watch prints `current VALUE` or `missing`, then `created VALUE`, `updated VALUE` or `removed`,
@@ -87,36 +104,71 @@ Examples:
 
 inline constexpr const char* del_more =
     R"(Prints nothing. Removing a missing key succeeds: the server reports no difference.
-With --keys it prints a summary. A list that looks like a table or like JSON needs --format if
-one of its cells is a stored key and none of its lines is. `norikv help import` describes the formats.
+With --keys it prints a summary.
 --json: {"key":"k","version":"0:8"}; with several keys or --keys {"removed":2,"seconds":0.2}
+
+The file of --keys has one key on each line. White space around a key is part of it, and a note names
+the first such line. With --format, the keys come from a table or JSON, as in `norikv help import`.
+
+Without --format, each whole row would count as a key, and nothing would be removed. So `del` and
+`get` refuse a file that begins with a JSON object or array, or with a header that names key. They
+print a note for any other list that looks like a table or like JSON and whose lines are not stored
+keys. `del` refuses such a list if one of its cells is a stored key, and may hold all of a pipe in
+memory for that check.
 
 Examples:
   norikv del user:alice user:bob
   norikv del --keys users.csv --format csv --key-field id)";
 
 inline constexpr const char* import_more =
-    R"(A table needs a header with the columns key and value, or --key-field and --value-field, or
---no-header. A column or field whose name ends in _base64 is decoded, and so is the value of an entry
-whose column or field base64 is true, unless you pass --base64 none. A JSON value that is no string is
-stored as its source text. With --base64 a null value is empty, and so is a missing one if no other
-field could be the value. Nothing is trimmed. Of equal keys the last wins.
-A table whose quotes or backslashes are ambiguous needs --format.
+    R"(Each row or object is one entry. A table needs a header with the columns key and value, or
+--key-field and --value-field, or --no-header, with which the columns 1 and 2 are the default. Nothing
+is trimmed or converted, and a JSON value that is no string is stored as its source text. Of equal
+keys the last wins. An input without entries is no error.
+
+A regular file is checked whole before anything is sent; a pipe is stored as it arrives. A file may
+have any size, and so may the object of json-map. A row or any other object may have 8 MiB, 16384
+fields and 256 levels. The format, the delimiter (comma, semicolon, | or tab), line ends, byte-order
+marks and UTF-16 are recognised. Empty rows, and a title above the header, are skipped. Pass
+--line-end lf if unquoted cells contain carriage returns, as from pandas.
 
 Formats:
   csv          quotes enclose cells, as in RFC 4180
   tsv          the same with tabs
-  raw-tsv      quotes and backslashes are text
-  escaped-tsv  with \t, \n, \\ and \N (empty), as from PostgreSQL's COPY and jq's @tsv
+  raw-tsv      quotes and backslashes are text, as from sqlite3 and psql -A
+  escaped-tsv  with backslash escapes, as from PostgreSQL's COPY, ClickHouse and jq's @tsv
   json         one object per entry, in lines or in an array
   json-map     one object whose names are the keys, as in {"host":"db1"}
+escaped-tsv decodes \\, \', \t, \n, \r, \b, \f, \v, \0 and \xNN, and stores NULL (\N) as an empty value.
 
-A regular file is checked whole before anything is sent; a pipe is stored as it arrives. A row or
-object may have 8 MiB, 16384 fields and 256 levels. A write with an unknown outcome is repeated.
-An entry can fail if another program writes its key at the same time.
-The file of --failed completes the load only if the error ends with "left to import".
-Otherwise it lacks the rest of the input, or is still that of an earlier run: repeat the import.
---failed replaces only an empty file or one that it has written, which is as private as the input.
+Programs disagree about quotes and backslashes in tables whose delimiter is no comma or semicolon.
+Unless its header has quotes, such a table needs --format if a cell is in quotes, or if a key or value
+has a backslash and every backslash in the table could be an escape. A pipe is stored up to that
+line, and only its next 8 MiB can show that its backslashes are text. With --no-header, pass
+--delimiter if several delimiters could split the first row, and --format if that row begins like
+JSON, or is sep= and a tab.
+
+A column or field whose name ends in _base64 is always decoded. So is the value of an entry whose
+column or field base64 is true, t, yes or 1, as from Workers KV. Exports of Consul and etcd need
+--base64 value or --base64 both, which refuse a file in which that mark is false. Pass --base64 none
+for text that only looks like such an export, or whose field base64 is no mark. If values are in
+base64, a null or missing one is empty. But a missing one is refused if another field could be the
+value, because it holds an object, an array, or text other than an integer. Name it with --value-field.
+
+A write with an unknown outcome is repeated. An entry can fail with the cause concurrent_write if
+another program writes its key at the same time; the other entries are stored, and the exit code is 4.
+With repeatable=true in the URL such an entry is sent again, even if that overwrites a newer value.
+With confirm=never the server can lose writes, and the exit code is 4 only if the command notices
+that. Run `verify` after such an import, and repeat such a `del`.
+
+After an error or a signal, --failed saves the entries that are not known to be stored, as JSON Lines.
+That file completes the load only if the error ends with "left to import". Otherwise it lacks the rest
+of the input, or is still that of an earlier run: repeat the import. It needs none of the options that
+described the input. Do not reformat it or join it with others. --failed replaces only an empty file
+or one that it has written. It makes the file as private as the input, and warns if it can't.
+
+An import warns once if it opens shards and more than 64 are then open, unless the server sends no
+topology views.
 --json: {"stored":2,"seconds":0.2,"entries":2,"left":0}; "entries" not for a pipe, "left" with
 --failed; with --dry-run only "entries"
 
@@ -128,7 +180,8 @@ Examples:
 
 inline constexpr const char* verify_more =
     R"(Reads files as `import` does. Prints `missing KEY` or `differs KEY`, and a summary on stderr. Exit
-code 1: there is a difference. Keys that only the server has are not found. To repair:
+code 1: there is a difference. Keys that only the server has are not found. It needs 12 bytes
+of memory for each entry. To repair:
   norikv verify --json data.csv | norikv import -
 --json: {"key":"k","value":"as in the file","problem":"missing"|"differs","line":2}
 
@@ -143,7 +196,8 @@ as docs/deployment.md shows. Each open shard reserves 256 MiB of the server's di
 is printed first, on stderr. It waits for all nodes, and writes nothing but the lock.
 
 It finds the number of shards itself, reports a given number that differs, and ends when a topology
-view lists all shards. If the server sends no views, it opens the given number, one at a time.
+view lists all shards. If no view arrives within 5 s, as behind a proxy that blocks them, it opens
+the given number, one at a time.
 --json: {"open":4,"shards":4,"seconds":0.5}
 
 Examples:
@@ -172,7 +226,12 @@ inline constexpr const char* status_more =
 the shards without a leader, how many nodes have each shard, the members that the nodes report, and
 what to do about each problem. Exit code 1: there is a problem. It creates no shards.
 Shards that no node has opened since its start are "not open". Unless the number of
-shards is given or proven, it says how many there are at least, and counts only those.
+shards is given or proven, it says how many there are at least, and counts only those. A given number
+is unconfirmed until the last shard is open. Only `count-shards` always detects one that is too small.
+
+A problem is, for example, a node that is down, a shard without a leader, or a shard that only one of
+several nodes has. A shard that is not open is no problem. Nor is a failed member that is not among your
+nodes, because the server never forgets a member. Exit code 3: no node can be reached.
 
 --watch repeats this: on a terminal every second in place, elsewhere after each change.
 --json: {"well":false,"nodes":[{"address":"a:1","health":"up","round_trip_us":312,"leads":[0,3]}],
@@ -187,7 +246,8 @@ Examples:
 
 inline constexpr const char* watch_more =
     R"(Prints one line per event until SIGINT or SIGTERM, then exits with 0. The first line is the current
-state: the nodes and the known leaders.
+state: the nodes and the known leaders. On macOS it may notice that its terminal or socket has closed
+only when it prints the next line.
 --json: {"event":"replay"|"change","generation":1,"cause":"...","nodes":[{"address","id","role",
 "health"}],"leaders":[{"shard":0,"before":null,"after":"127.0.0.1:7447","source":"view"}]}; a
 replay has all known leaders, a change those that changed. A member's line adds {"event":"member",
@@ -213,7 +273,8 @@ Prints `listening 127.0.0.1:PORT` per node once all of them listen.
 Profiles:
   norikv      like NoriKV 0.1.0: a shard elects its leader at its first request, and nodes do not replicate
   replicated  one leader per shard, every node has all data, compare-and-swap is atomic
-With the profile norikv and --commit-delay, some overlapping writes of one shard get lost.
+With the profile norikv and --commit-delay, some overlapping writes of one shard get lost. If several
+programs change the same keys, add --commit-delay or --profile replicated.
 
 Examples:
   norikv serve --nodes 3 --shards 16 --profile replicated)";
@@ -235,6 +296,7 @@ a put can fail if another program writes its key.
 
 Each open shard reserves 256 MiB of the server's disk. Without --allow-many the keys are chosen so
 that at most 64 shards are open, or only those that were and the few that counting the shards opens.
+That count takes a few seconds. Without topology views, the keys are in the first 64 shards.
 
 Without --rate, each completed operation starts the next. With --rate, operations start on schedule,
 at most --in-flight at a time; latency counts from the scheduled time, so it includes queueing.
