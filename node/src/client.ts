@@ -230,6 +230,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
    * Yields the key's current state, then each change of its bytes or existence, and the start and end of each outage,
    * until the client closes. It polls, so it can miss a value that is replaced within one interval. Keeps the process alive.
    * With the encoding `json`, a value that is not JSON gives the event `invalid`, and the loop goes on.
+   * To end it earlier, use `break`, `signal` or the iterator's `return()`, or declare the iterator with `await using`.
    */
   watchKey<T extends JsonOf<Default> = JsonOf<Default>>(
     key: Bytes, options?: BufferOptions<WatchKeyOptions>): AsyncGenerator<KeyEvent<ValueOf<Default, T>>, void, undefined>;

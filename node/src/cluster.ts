@@ -29,7 +29,10 @@ export interface ClusterState {
   members: Member[];
   /** The number of shards that the client works with. `leaders` never shrinks, and is null from this index on. */
   totalShards: number;
-  /** Whether the client is still finding the number. False for a hint that the server has not ruled out. */
+  /**
+   * Whether the client is still finding the number, so that `totalShards` and `shardOf` may be wrong. False for a hint
+   * that the server has not ruled out.
+   */
   totalShardsInDoubt: boolean;
 }
 
@@ -59,7 +62,10 @@ export interface ConnectionEvent {
   detail: string;
 }
 
-/** A problem that no single call can report. */
+/**
+ * A problem that no single call can report: data is at risk, or members are not being updated. Without a listener, the
+ * first warning of each kind is printed to stderr.
+ */
 export interface WarningEvent {
   kind: 'write_collision' | 'shard_count_mismatch' | 'writes_dropped' | 'rival_leaders' | 'no_topology_stream'
     | 'shard_count_unchecked' | 'opening_without_lock';

@@ -55,7 +55,7 @@ export class NorikvError extends Error {
   readonly node: string | null;
   /** The key's shard; null while it is unknown. */
   readonly shard: number | null;
-  /** The first and the latest requests. */
+  /** The first and the latest requests, at most 16. `console.log(error)` omits this property. */
   readonly attempts: Attempt[];
   /** The key, if the error concerns one: the string that was passed, or a copy of the bytes. */
   declare readonly key?: Bytes;
@@ -96,6 +96,7 @@ export class AbortError extends NorikvError {
  */
 export interface BulkResult {
   succeeded: number;
+  /** This includes invalid entries, whose errors have the code `INVALID_ARGUMENT`. */
   failed: { index: number; key: Bytes; error: NorikvError }[];
   /** Entries that were skipped without effect: the call stopped, or their shard was not answering. */
   notTried: { index: number; key: Bytes }[];
@@ -107,7 +108,10 @@ export interface BulkResult {
 export class BulkError extends NorikvError {
   override name = 'BulkError';
   declare readonly cause: unknown;
-  /** Whether the call has ended early. */
+  /**
+   * Whether the call has ended early. It does so if the cluster does not answer for about as long as `timeout`, if its
+   * `signal` is aborted, if the source throws (see `cause`), or when it reaches `maxFailures`.
+   */
   readonly stopped: boolean;
 
   constructor(method: string, readonly result: BulkResult, stopped: NorikvError | null) {

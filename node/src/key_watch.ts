@@ -6,7 +6,14 @@ import { type NativeError, type NorikvError, toError } from './errors';
 import type { Events } from './events';
 import type { Bytes, Entry, WatchKeyOptions } from './options';
 
-/** The state of a watched key, a change of it, a value that is not JSON, or the start or end of an outage. null is a missing key. */
+/**
+ * An event of `watchKey`. In `before` and `after`, null is a missing key. `change` is one of these:
+ * - `current`: the key's initial state, from the first successful read.
+ * - `created`, `updated`, `removed`: the key has changed.
+ * - `interrupted`: the key can't be read, and `error` says why. There is one such event for each outage.
+ * - `resumed`: the key can be read again.
+ * - `invalid`: the encoding is `json`, but the value is not JSON.
+ */
 export type KeyEvent<Value = Buffer> = { key: Bytes } & (
   | { change: 'current'; before: Entry<Value> | null; after: Entry<Value> | null; error?: undefined }
   | { change: 'created'; before: null; after: Entry<Value>; error?: undefined }

@@ -1,9 +1,16 @@
 /// <reference types="node" preserve="true" />
 
-/** A key or a value: a string is stored as UTF-8. */
+/**
+ * A key or a value: a string is stored as UTF-8. A string with a lone surrogate is refused with a `TypeError`, and so
+ * is a detached `Uint8Array`, such as one that was transferred to a worker. An add-on's empty buffer can be detached
+ * too, so pass `''` in its place.
+ */
 export type Bytes = string | Uint8Array;
 
-/** Milliseconds, or a `Temporal.Duration` without months and years. A day counts as 24 hours. */
+/**
+ * Milliseconds, or a `Temporal.Duration` without months and years, whose length varies. A day counts as 24 hours.
+ * TypeScript knows `Temporal` if your `lib` has `esnext` or `esnext.temporal`.
+ */
 export type Duration = number | TemporalDuration;
 
 /** `Temporal.Duration`, written so that a program also compiles if its `lib` lacks `Temporal`. */
@@ -20,7 +27,7 @@ export interface Entry<Value = Buffer> {
 
 /** Certificates and keys are in PEM format. */
 export interface TlsOptions {
-  /** The trusted CA certificates. They replace the default ones, which the README lists. */
+  /** The trusted CA certificates. They replace the default ones: see docs/reference.md#ca-certificates-in-node. */
   ca?: string | Buffer | readonly (string | Buffer)[] | undefined;
   /** The client's certificate and its private key, for nodes that ask for one. */
   cert?: string | Buffer | undefined;
@@ -61,21 +68,25 @@ export interface RetryOptions {
   breaker?: { failures?: number | undefined; open?: Backoff | undefined } | undefined;
 }
 
+/**
+ * Here and in every call, an unknown option or one of the wrong type fails with `INVALID_ARGUMENT`. For the client's
+ * option `encoding`, see `DefaultEncoding`.
+ */
 export interface ClientOptions {
-  /** `host:port`, `[::1]:7447` or `unix:/path`. */
+  /** `host:port`, `[::1]:7447` or `unix:/path`. Use it with `new Client(options)`, in place of a URL. */
   nodes: string | readonly string[];
   /**
    * A hint at the server's number of shards. The client checks it, and if it is too large or too small, corrects it and
-   * warns. Without a hint the client finds the number.
+   * warns. Without a hint the client finds the number. The URL parameter is `shards`.
    */
   totalShards?: number | undefined;
   /** Routes by `totalShards`, or by `shards` in the URL, and never corrects it; needs one of them. */
   pinShards?: boolean | undefined;
   /** The time limit of each call, retries included; default 5 s. */
   timeout?: Duration | undefined;
-  /** Enables TLS; `true` uses the default CA certificates, which the README lists. */
+  /** Enables TLS; `true` uses the default CA certificates: see docs/reference.md#ca-certificates-in-node. */
   tls?: boolean | TlsOptions | undefined;
-  /** Sent with every request. A function is called whenever another token is needed. */
+  /** A bearer token for every request. A function is called again when its token is about to expire or is refused. */
   token?: string | ((reason: TokenReason) => Token | Promise<Token>) | undefined;
   /** Sends the token over connections without TLS too, where anyone on the network can read it. */
   allowPlaintextToken?: boolean | undefined;
@@ -84,16 +95,22 @@ export interface ClientOptions {
   /** Put before every key. It counts towards the size limits, and does not apply to vectors. */
   keyPrefix?: Bytes | undefined;
   retry?: RetryOptions | undefined;
-  /** The default of `repeatable` for puts and removes without a condition or an idempotency key of your own. */
+  /**
+   * The default of `repeatable` for puts and removes; default false. It has no effect on those with a condition or an
+   * idempotency key of your own. `true` also applies to bulk writes.
+   */
   repeatable?: boolean | undefined;
   /**
    * Sends the waiting writes of one key as one: of puts the last, updates applied in order. A write that a later one of
    * its group has replaced gets a version that matches no key. Default true.
+   *
+   * With false, the writes of a key run one after the other, and the wait counts towards their `timeout`. With NoriKV
+   * 0.1.0 only about 30 can finish within the default timeout. The rest fail with `OVERLOADED`, and are not sent.
    */
   combineWrites?: boolean | undefined;
   /**
    * While every node is down, calls that were not sent end at once with `UNAVAILABLE`, instead of waiting for their
-   * timeout. Watches and bulk writes still wait.
+   * timeout. Watches and bulk writes still wait. Default false; the URL parameter is `fail_fast`.
    */
   failFast?: boolean | undefined;
   /**
@@ -122,6 +139,7 @@ export interface ReadyOptions {
   timeout?: Duration | undefined;
   /** Ends the wait with an AbortError. */
   signal?: AbortSignal | undefined;
+  /** Waits until every node has answered, instead of one. */
   allNodes?: boolean | undefined;
 }
 
@@ -150,11 +168,22 @@ export interface CallOptions {
 }
 
 export interface ReadOptions extends CallOptions {
-  /** How fresh the value has to be; default `lease`. */
+  /** How fresh the value has to be; default `lease`. NoriKV 0.1.0 treats all levels alike. */
   consistency?: 'lease' | 'linearizable' | 'stale' | 'bounded' | undefined;
 }
 
-/** `utf8`: values are strings. `json`: they pass through `JSON.stringify` and `JSON.parse`. Without: the client's, or else Buffers. */
+/**
+ * `utf8`: values are strings. `json`: they pass through `JSON.stringify` and `JSON.parse`. A call that names no
+ * encoding uses the client's, or else Buffers.
+ *
+ * With `json`:
+ * - Writing a value that JSON can't represent fails with a `TypeError`. Examples are a `Map`, a `Set`, `NaN`, an
+ *   invalid `Date`, and `undefined` in an array.
+ * - Reading a value that is not JSON fails with a `SyntaxError`, which has a `key` property.
+ * - A `Buffer` inside an object comes back as `{ type: 'Buffer', data: [...] }`. Pass that object to `Buffer.from`, or
+ *   store the bytes as a base64 string.
+ * - `get<User>(key)` sets the type of the result, but does not validate the value.
+ */
 export type Encoding = 'utf8' | 'json';
 
 export interface GetOptions extends ReadOptions {
@@ -162,7 +191,10 @@ export interface GetOptions extends ReadOptions {
   encoding?: 'utf8' | undefined;
 }
 
-/** What a client's calls use when they name no encoding. `buffer`: values are Buffers. */
+/**
+ * The client's option `encoding`, which its calls use when they name none. With the default, `buffer`, values are
+ * Buffers. It also determines the types: on a `Client<'json'>`, you can call `get<User>(key)`.
+ */
 export type DefaultEncoding = Encoding | 'buffer';
 
 /** A value as a client with this default encoding returns it. */
@@ -192,13 +224,16 @@ export interface RemoveOptions extends WriteOptions {
   /**
    * Repeats the write after an unknown outcome, until its timeout. It may then be applied twice, and overwrite what
    * another program has written in between. The write is also repeated if its read-back is late and finds another
-   * program's value. Not with a condition or an idempotency key of your own.
+   * program's value. With a condition or an idempotency key of your own, `true` fails with `INVALID_ARGUMENT`.
    */
   repeatable?: boolean | undefined;
 }
 
 export interface TtlOptions {
-  /** The time to live. It needs `unenforced`, or the call fails with `NOT_SUPPORTED`. */
+  /**
+   * The time to live. It needs `unenforced`, or the call fails with `NOT_SUPPORTED` before anything is read or sent. An
+   * `update` without `ttl` stores a value that never expires.
+   */
   ttl?: Duration | undefined;
   /**
    * Accepts that the server does not enforce `ttl`. NoriKV 0.1.0 forgets it at a restart and at every flush, about
@@ -211,7 +246,10 @@ export interface TtlOptions {
 export interface PutOptions extends RemoveOptions, TtlOptions {
   /** Writes only if the key is missing. */
   ifAbsent?: boolean | undefined;
-  /** Writes only if the key has this version. An explicit `undefined` is refused, unless `ifAbsent` is true. */
+  /**
+   * Writes only if the key has this version. An explicit `undefined` is refused, unless `ifAbsent` is true. For an
+   * entry that may be missing, pass `{ ifVersion: entry?.version, ifAbsent: !entry }`.
+   */
   ifVersion?: Version | undefined;
   encoding?: Encoding | undefined;
 }
@@ -226,7 +264,19 @@ export interface UpdateOptions extends CallOptions, TtlOptions {
 /** An array, a Set, a generator, but not a string. */
 export type KeyList = Iterable<Bytes> & object;
 
-/** An array, a Map, a generator, a stream of objects, but not a string or a stream of bytes. */
+/**
+ * An array, a Map, a generator, a stream of objects, but not a string or a stream of bytes.
+ *
+ * A collection (an array, a Map, a Set or an iterator of one) is encoded during the call, so you can change it and its
+ * contents at once. With a million objects, that blocks the event loop for seconds. Any other source is read as the
+ * call proceeds, a few thousand entries ahead.
+ *
+ * A call that stops early destroys a stream, and closes a `readline` interface. An async generator ends at its next
+ * `yield`, and the entry that it yields there is not written.
+ *
+ * The client can't recognise every web stream of bytes. If it misses one, `removeMany` removes each chunk as if it were
+ * a key. It stops with an error at the first chunk whose bytes are text with a line break.
+ */
 export type Source<Item> = (Iterable<Item> | AsyncIterable<Item>) & object;
 
 /** Numbers of entries so far. */
@@ -242,7 +292,8 @@ export interface RemoveManyOptions {
   signal?: AbortSignal | undefined;
   /**
    * As for a single write. If neither this nor the client's option is set, an entry is still repeated after an unknown
-   * outcome, but not if a late read-back finds another program's value.
+   * outcome, but not if a late read-back finds another program's value. It then appears in `failed`, with
+   * `maybeApplied` and the reason `concurrent_write`. Set this or the client's option to overwrite that value instead.
    */
   repeatable?: boolean | undefined;
   /** The call stops when so many entries have failed or were skipped; default 10,000. */

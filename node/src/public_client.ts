@@ -36,8 +36,10 @@ export interface ClientConstructor extends Omit<typeof EventEmitter, 'prototype'
   new (options: BufferOptions<ClientOptions>): Client;
 
   /**
-   * Finds the server's number of shards, and creates a client with it in place of `totalShards`. This takes seconds,
-   * and makes NoriKV 0.1.0 create a few shards, each with 256 MiB of disk space.
+   * Finds the server's number of shards, and creates a client with it in place of `totalShards`. You rarely need it,
+   * because every client finds the number. It takes a few seconds, and can make NoriKV 0.1.0 open shards that you do
+   * not use, each with 256 MiB of disk space: up to all of them if there are at most 32, and otherwise a few. It waits
+   * for the shards that it has begun to open, even beyond its timeout.
    */
   connect<Default extends DefaultEncoding = 'buffer'>(options: EncodedOptions<ClientOptions, Default>, how?: ConnectOptions): Promise<Client<Default>>;
   /** With a URL, the second argument has the client's options, and the third those of the search. */

@@ -6,9 +6,13 @@ export interface ServeOptions {
   /** Default 16. */
   totalShards?: number | undefined;
   /**
-   * `replicated`, the default, behaves as a cluster should. `realistic` behaves as NoriKV 0.1.0, which needs one node:
-   * writes take as long and get lost as often, and conditions are not atomic. With `norikv` they commit at once and
-   * are never lost.
+   * How the cluster behaves. The C++ library has different profiles (docs/testing.md#profiles).
+   * - `replicated`, the default, behaves as a cluster should: writes are fast and never lost, and conditions are
+   *   atomic. Use it if you need several nodes.
+   * - `realistic` behaves as NoriKV 0.1.0, which needs one node: writes take as long and get lost as often, and
+   *   conditions are not atomic. Storage bugs are not simulated, so a `ttl` is kept, but it still needs `unenforced`.
+   * - With `norikv`, writes are fast and never lost, but conditions are not atomic. Despite its name, it is less like
+   *   the real server than `realistic` is.
    */
   profile?: 'replicated' | 'realistic' | 'norikv' | undefined;
   /** The program; default: that of this package, or else the `norikv` in the PATH. */

@@ -16,7 +16,10 @@ export interface VectorMatch {
   vector?: Float32Array;
 }
 
-/** The cluster's Vector service. NoriKV 0.1.0 does not have it: every call fails with `NOT_SUPPORTED`. */
+/**
+ * The cluster's Vector service. NoriKV 0.1.0 does not have it: every call fails with `NOT_SUPPORTED`. To try it, run
+ * `npx norikv serve --vectors`. With any other server, vector writes need `confirm=never` in the URL.
+ */
 export class Vectors {
   /** Only for the messages of the tracing channel. */
   readonly #client: object;

@@ -1,4 +1,4 @@
-// The shorter programs of the README. Its first program and its test run in command.test.mjs.
+// The programs of the README, and the service that it links to. Its first program and its test run in command.test.mjs.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -11,6 +11,7 @@ import * as support from './support.mjs';
 
 const readme = readFileSync(new URL('node_modules/norikv/README.md', import.meta.url), 'utf8');
 const programs = [...readme.matchAll(/^```js\n(.*?)^```/gms)].map(([, text]) => text);
+const serviceProgram = readFileSync(new URL('node_modules/norikv/examples/settings_service.mjs', import.meta.url), 'utf8');
 const { url } = await support.cluster();
 const start = `import { BulkError, Client } from 'norikv'; const client = new Client('${url}');`;
 
@@ -21,8 +22,8 @@ function programWith(word) {
 }
 
 /** Runs the program that contains `word` between `before` and `after`, and returns its output. */
-async function outputOf(word, before, after = '', environment = {}) {
-  const { code, output } = await support.run(`${before}\n${programWith(word)}\n${after}`, {}, [], 60_000, environment);
+async function outputOf(word, before, after = '') {
+  const { code, output } = await support.run(`${before}\n${programWith(word)}\n${after}`);
   assert.equal(code, 0, output);
   return output;
 }
@@ -205,12 +206,14 @@ test('the service of the README stores a setting and sends it', needsFetch, asyn
     await fetch(theme, { method: 'PUT', body: '"dark"' });
     const { body } = await fetch(theme);
     process.stdout.write((await body.getReader().read()).value, () => process.exit());`;
-  assert.equal(await outputOf('createServer', '', browser, { NORIKV_URL: url, PORT: '0', NODE_NO_WARNINGS: '1' }), 'data: "dark"\n\n');
+  const environment = { NORIKV_URL: url, PORT: '0', NODE_NO_WARNINGS: '1' };
+  const ended = await support.run(`${serviceProgram}\n${browser}`, {}, [], 60_000, environment);
+  assert.deepEqual(ended, { code: 0, signal: null, output: 'data: "dark"\n\n' });
 });
 
 /** Starts the service of the README for the test `t`. `after` runs in its process, and can use its `client`. */
 async function service(t, target, after = '') {
-  const text = `${programWith('createServer')}\n${after}\n${listening} console.log(String(port));`;
+  const text = `${serviceProgram}\n${after}\n${listening} console.log(String(port));`;
   const env = { ...process.env, NORIKV_URL: target, PORT: '0' };
   const child = spawn(process.execPath, ['--input-type=module', '-e', text], { env, stdio: ['ignore', 'pipe', 'inherit'] });
   t.after(() => child.kill('SIGKILL'));
