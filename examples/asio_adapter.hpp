@@ -1,4 +1,10 @@
-// Lets an asio::awaitable wait for a client that has its own thread. docs/embedding.md explains it.
+// Lets an asio::awaitable wait for a client that has its own thread. Call it as `co_await get(client, "key")`.
+//
+// - The coroutine resumes on its own executor.
+// - Asio's cancellation works, as in `get(client, "key") || timer.async_wait(asio::use_awaitable)`. If the timer fires
+//   first, `get` fails with `cancelled`. If several threads run the io_context, cancellation requires a strand.
+// - You may destroy the io_context before the client. That destroys the suspended coroutines, and their pending results
+//   are discarded.
 #pragma once
 
 #include <functional>

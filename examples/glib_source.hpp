@@ -1,4 +1,13 @@
 // A GSource that drives libuv's default loop from GLib's main loop. glib_loop.cpp shows its use.
+//
+// Attach one source for all clients. It keeps libuv's loop alive, so destroy and unreference it before you call
+// `uv_run` with `UV_RUN_DEFAULT`, or `uv_loop_close`.
+//
+// If you adapt this to another event loop, follow these rules:
+// - Query the timeout before every wait, because any call to the client can shorten it. If your loop has no hook that
+//   runs before it waits, query the timeout after each handler that uses the client.
+// - If a second thread waits on `uv_backend_fd` for your loop, wake it after you call the client, for example with
+//   `uv_async_send`. Otherwise the operation can be delayed until that wait ends.
 #pragma once
 
 #include <glib.h>

@@ -44,12 +44,13 @@ struct NodeView {
   std::optional<std::uint32_t> highest_shard{};
 };
 
-/// A member's state, as the cluster's nodes report it; from best to worst.
+/// A member's state, as the cluster's nodes report it; from best to worst. `left` occurs only in events.
 enum class MemberState : std::uint8_t { alive, suspected, failed, left };
 
 [[nodiscard]] NORIKV_EXPORT std::string_view to_string(MemberState state) noexcept;
 
-/// A node that the cluster knows through its gossip, whether or not this client is connected to it.
+/// A node that the cluster knows through its gossip, whether or not this client is connected to it. The client does not
+/// connect to a member because it is listed. If the member is behind a proxy, its `address` bypasses that proxy.
 struct MemberView {
   std::string id;       ///< Identifies the member. Equals `NodeView::id` if it is one of the client's nodes.
   std::string address;  ///< As advertised. NoriKV 0.1.0 gives the gossip address of its peers, which can't be dialled.
@@ -171,7 +172,7 @@ enum class MemberChange : std::uint8_t {
 [[nodiscard]] NORIKV_EXPORT std::string_view to_string(MemberChange change) noexcept;
 
 /// A member has a new state. Its first event, also in a replay, is `joined` only if it is alive, otherwise `suspected`
-/// or `failed`.
+/// or `failed`. The event does not have the previous state.
 struct NORIKV_EXPORT MemberEvent {
   EventKind kind = EventKind::change;
   MemberChange change = MemberChange::joined;

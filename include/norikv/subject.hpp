@@ -43,8 +43,8 @@ class AnySubject {
 ///
 /// Every method but `owns` may be called from any thread, also inside a subscriber. The number of events that wait for
 /// the loop is not limited. They keep the loop alive only if its own thread has published them; for other threads, your
-/// program must keep it running. Move-only. A moved-from subject, and one that a forked child inherits, behave as if
-/// they had ended.
+/// program must keep it running, for example with a `uv_async_t`. Move-only. A moved-from subject, and one that a
+/// forked child inherits, behave as if they had ended.
 ///
 /// Destroying or assigning to a subject ends it. Like a client, it then needs its loop to run until `uv_run` returns 0,
 /// to deliver what is left and to release its handles.

@@ -60,6 +60,9 @@ enum class KeyChange : std::uint8_t {
 /// The observable of `Client::watch` also ends after `KeyChange::rejected`. A subscription keeps the loop alive (see
 /// `Client::ref`).
 ///
+/// `KeyChange::interrupted` takes a few seconds if the server is silent. While nodes answer `not_leader`, it comes only
+/// at the client's timeout.
+///
 /// The server can't push changes, so the client polls the key's leader, one read at a time for all subscriptions of the
 /// key. A new subscription, and the end of a write of this client to the key, cause a poll at once. Each poll
 /// transfers the whole value.
