@@ -1,12 +1,17 @@
-# The Dockerfile says which programs must be in this folder. Other services dial norikv://norikv:7447, and can wait with
+# Put the programs that the Dockerfile names into this folder, and run `docker compose up --detach --wait` there.
+# Programs on the host dial norikv://127.0.0.1:7447. Other services dial norikv://norikv:7447, and can wait with
 # `depends_on: {norikv: {condition: service_healthy}}`.
 #
 # The volume belongs to the project, which is named after this folder. Before the first start, choose a name of your own
-# with COMPOSE_PROJECT_NAME in the file .env. Do not change it later: the server would get a new, empty volume.
+# with COMPOSE_PROJECT_NAME in the file .env, or all projects in folders of that name share one volume. Do not change it
+# later: the server would get a new, empty volume.
+#
+# Run `docker compose stop` before a reboot, and `docker compose start` after it. Docker's own unit has systemd's default
+# of 90 s for a stop, whatever this file says, so a shutdown of the host can count as a crash.
 services:
   norikv:
     build: .
-    environment:
+    environment:  # in a value, write $ as $$
       NORIKV_LISTEN: 0.0.0.0:7447
       NORIKV_SHARDS: "4"
     ports:

@@ -1,6 +1,9 @@
 # Envoy 1.39 or later in front of one NoriKV node, with TLS, client certificates and a bearer token.
 # Start it with `envoy -c envoy.yaml`. docs/deployment.md has the rules that it follows.
 #
+# You can delete the check of the token, but keep that of client certificates. This file weakens
+# Envoy's defence against rapid resets, which is acceptable only because a client needs a certificate.
+#
 # There is no section `admin`, so Envoy opens no admin port.
 
 static_resources:
@@ -33,8 +36,8 @@ static_resources:
             max_concurrent_streams: 2048
             # A client resets requests that time out or are cancelled. By default Envoy allows
             # 1,000 resets at once and 33 more each second, and closes the connection beyond that.
-            # These two fields need Envoy 1.39. They weaken its defence against rapid resets
-            # (CVE-2023-44487), which is acceptable only because a client needs a certificate.
+            # Envoy before 1.39 rejects these two fields. They weaken its defence against rapid
+            # resets (CVE-2023-44487).
             stream_reset_burst: 100000
             stream_reset_rate: 100000
           route_config:
@@ -46,7 +49,7 @@ static_resources:
                   prefix: /
                   headers:
                   - name: authorization
-                    # Keep the single quotes. Write a ' in the token as ''.
+                    # Keep the single quotes, here and in the paths. Write a ' as ''.
                     string_match: {exact: 'Bearer REPLACE-WITH-A-SECRET'}
                 # Add no retry_policy, because a repeated write can be applied twice.
                 route:

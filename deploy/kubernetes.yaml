@@ -1,4 +1,15 @@
+# Put the programs that the Dockerfile names into this folder, and run there:
+#
+#   docker build --tag IMAGE . && docker push IMAGE
+#   sed 's|REPLACE-WITH-YOUR-IMAGE|IMAGE|' kubernetes.yaml | kubectl apply -f -
+#
 # Clients dial norikv://norikv:7447. Without TLS, every pod that reaches the Service can read and write.
+#
+# Drain a node before you shut it down. Neither a shutdown of the host nor an eviction under pressure grants the grace
+# period, so both can count as a crash.
+#
+# After you correct a setting that the script has refused, delete the pod, because a StatefulSet does not replace one
+# that never became ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -7,7 +18,7 @@ spec:
   selector:
     app: norikv
   ports:
-    - name: tcp-norikv  # with the name grpc, a service mesh may repeat requests, and so apply a write twice
+    - name: tcp-norikv  # with the name grpc, a service mesh such as Istio may repeat requests, and so apply a write twice
       port: 7447
       targetPort: 7447
 ---
@@ -34,7 +45,7 @@ spec:
       containers:
         - name: norikv
           image: REPLACE-WITH-YOUR-IMAGE  # built from the Dockerfile in this folder
-          env:
+          env:  # in a value, write $ as $$
             - name: NORIKV_LISTEN
               value: 0.0.0.0:7447
             - name: NORIKV_SHARDS
@@ -43,6 +54,7 @@ spec:
             - name: tcp-norikv
               containerPort: 7447
           # A pod without requests is among the first to be evicted. There is no limit, because a kill loses data.
+          # Adjust both requests to what your server uses.
           resources:
             requests:
               cpu: 250m
@@ -64,4 +76,4 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests:
-            storage: 10Gi  # 256 MiB for each shard, and the server never deletes old files
+            storage: 10Gi  # 256 MiB for each shard, and several times the size of all writes

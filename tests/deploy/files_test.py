@@ -98,11 +98,13 @@ class Files(unittest.TestCase):
         self.assertNotIn("clusterIP", objects)
 
     def test_manual(self):
-        """the manual explains each variable of the script, and shows the TLS configuration in full"""
+        """the manual explains each variable of the script, and links to each file of deploy/"""
         manual = (ROOT / "docs" / "deployment.md").read_text()
         self.assertEqual(set(re.findall(r"^\| `(NORIKV_\w+)` \|", manual, re.MULTILINE)),
                          set(re.findall(r"\$\{(NORIKV_\w+):-", (DEPLOY / "norikv-start").read_text())))
-        self.assertIn((DEPLOY / "haproxy-tls.cfg").read_text(), manual)
+        # Users put the two programs there, and Compose's .env.
+        files = {path.name for path in DEPLOY.iterdir()} - {"norikv", "norikv-server", ".env"}
+        self.assertEqual(set(re.findall(r"\]\(\.\./deploy/([^)]+)\)", manual)), files)
 
     @unittest.skipUnless(shutil.which("shellcheck"), "there is no shellcheck")
     def test_script(self):

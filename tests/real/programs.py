@@ -25,6 +25,7 @@ NORIKV = BUILD / "src" / "cli" / "norikv"
 TRANSPORT = os.environ.get("NORIKV_TEST_TRANSPORT", "grpc")
 PATIENCE = 60  # seconds; only a hang takes that long
 KEY_OF_SHARD_1 = "a"  # with 2 shards
+PROXY_FILES = {"nginx": "nginx.conf", "haproxy": "haproxy-tls.cfg", "envoy": "envoy.yaml"}  # in deploy/
 
 # verdict: "ok", "failed" (certainly not applied) or "unknown". text: the value that was read, or the error.
 Outcome = namedtuple("Outcome", "verdict text")
@@ -48,13 +49,15 @@ def wait_until(condition, what, seconds=PATIENCE):
 
 def replaced(configuration: str, replacements: list[tuple[str, object]]) -> str:
     for old, new in replacements:
-        assert old in configuration, f"the configuration has no {old!r}"
+        assert old in re.sub(r"(?m)^ *#.*", "", configuration), f"the configuration has no {old!r} outside its comments"
         configuration = configuration.replace(old, str(new))
     return configuration
 
 
-def documented(language, replacements):
-    """The configuration in docs/deployment.md, with each (old, new) replaced."""
+def documented(language: str, replacements: list[tuple[str, object]]) -> str:
+    """The configuration that docs/deployment.md links to or shows, with each (old, new) replaced."""
+    if language in PROXY_FILES:
+        return replaced((ROOT / "deploy" / PROXY_FILES[language]).read_text(), replacements)
     manual = (ROOT / "docs" / "deployment.md").read_text()
     return replaced(re.search(rf"```{language}\n(.*?)```", manual, re.DOTALL)[1], replacements)
 

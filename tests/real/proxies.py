@@ -1,4 +1,4 @@
-"""nginx, HAProxy and Envoy with the configurations of docs/deployment.md, and a relay that loses the answer to one write."""
+"""nginx, HAProxy and Envoy with the configurations in deploy/, and a relay that loses the answer to one write."""
 
 import contextlib
 import re
@@ -13,7 +13,7 @@ import threading
 import unittest
 from pathlib import Path
 
-from programs import ROOT, documented, endpoint, listens, replaced, wait_until
+from programs import documented, endpoint, listens, wait_until
 
 TOKEN = "REPLACE-WITH-A-SECRET"
 
@@ -152,7 +152,7 @@ class Envoy(Proxy):
 
         places = {fields("127.0.0.1:7447"): fields(self.node.address), fields("10.0.0.1:7443"): fields(self.address),
                   "/etc/norikv": self.folder}
-        return replaced((ROOT / "deploy" / "envoy.yaml").read_text(), [*self.changes.items(), *places.items()])
+        return documented(self.name, [*self.changes.items(), *places.items()])
 
 
 class Relay(socketserver.ThreadingTCPServer):
