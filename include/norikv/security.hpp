@@ -18,21 +18,35 @@ namespace norikv {
 
 /// PEM certificates or a PEM key, given inline (`text`) or as a path (`file`). Leaving both empty means unset; setting
 /// both is an error. The file is read during `Client::create` or `Client::set_tls`. A regular file is then read twice a
-/// second on a separate thread, and new connections use its latest valid content.
+/// second on a separate thread, and new connections use its latest valid content. Symbolic links are followed, and a
+/// pipe is read only once. A file that stays missing or invalid for two seconds causes one warning in the log.
 struct Pem {
   std::string text{};
   std::string file{};
 };
 
-/// TLS settings. PEM contents and keys never appear in logs or errors.
+/// TLS settings. PEM contents and keys never appear in logs or errors. A file that is unreadable or has no certificate,
+/// or a key that does not belong to the certificate, gives an error that names the setting.
 struct TlsOptions {
-  /// CA certificates for verifying servers. Unset = the system's trust store.
+  /// CA certificates for verifying servers. An intermediate certificate or the server's own certificate works too.
+  ///
+  /// Unset = the system's trust store, on Windows its certificate store. These environment variables select other
+  /// certificates when a client is created or `set_tls` is called. If they select none at all, that call fails with
+  /// `invalid_argument`.
+  /// - `SSL_CERT_FILE` and `SSL_CERT_DIR` name a file and directories, as in OpenSSL. Each replaces only its own
+  ///   default, so set `ca` to trust one CA alone.
+  /// - gRPC's `GRPC_DEFAULT_SSL_ROOTS_FILE_PATH` selects that file alone, whatever the other two say. Except on
+  ///   Windows, it is ignored if it names the default CA file of the client's OpenSSL.
   Pem ca{};
   /// The client certificate followed by its intermediates, for mutual TLS. Requires `key`.
   Pem certificate{};
   /// The private key of `certificate`, without a passphrase.
   Pem key{};
   /// The name to verify in the server's certificate, instead of the host in the node's address.
+  ///
+  /// With both transports, a wildcard in a certificate must be the whole first label: `*.example.com`, not
+  /// `n*.example.com`. The common name counts only if the certificate has no alternative names. A host name may contain
+  /// underscores and end with a dot.
   std::string server_name{};
 };
 
@@ -85,7 +99,8 @@ class TokenReply {
 };
 
 /// Supplies tokens. Called on the loop's thread, one request at a time, and only when an operation or a topology stream
-/// needs a token. It must not block; it may answer synchronously.
+/// needs a token. It must not block; it may answer synchronously. Operations share one call of the source, and each
+/// waits for it within its own timeout.
 using TokenSource = std::function<void(TokenReason reason, TokenReply reply)>;
 
 /// Token authentication: every request and topology stream carries a token, which is cached until it expires or is

@@ -128,6 +128,7 @@ struct ClusterConfig {
 /// or shard that does not exist, it prints a message and aborts, because the test would pass without that fault.
 class Cluster {
  public:
+  /// Returns when every node answers.
   /// Error: `invalid_argument` naming the field, or `unavailable` when a port is taken (it names the port).
   [[nodiscard]] static NORIKV_EXPORT Result<Cluster> start(ClusterConfig config = {});
   NORIKV_EXPORT Cluster(Cluster&&) noexcept;
@@ -137,11 +138,13 @@ class Cluster {
   /// "127.0.0.1:port" of each node, in order.
   [[nodiscard]] NORIKV_EXPORT std::vector<std::string> addresses() const;
   [[nodiscard]] NORIKV_EXPORT const ClusterConfig& config() const noexcept;
-  /// Default options with the cluster's nodes and number of shards.
+  /// Default options with the cluster's nodes and number of shards. Like the two URLs, they contain no TLS settings and
+  /// no token, even if the nodes require them.
   [[nodiscard]] NORIKV_EXPORT ClientOptions client_options() const;
   /// "norikv://127.0.0.1:port,...?shards=N", for `Client::from_url`. Append further parameters with "&".
   [[nodiscard]] NORIKV_EXPORT std::string url() const;
   /// "norikv://127.0.0.1:port,...", without parameters. The client learns the number of shards from the cluster.
+  /// A single node begins with a record of that number, so no client has to search for it.
   /// Append the first parameter with "?".
   [[nodiscard]] NORIKV_EXPORT std::string plain_url() const;
 

@@ -29,7 +29,9 @@ enum class Ending : std::uint8_t {
 enum class Direction : std::uint8_t { to_client, to_server };
 
 /// Which requests a proxy answers itself. It does not read their headers, so new topology streams count too.
+/// Requests for the client's own keys, and the reads with which it finds the number of shards, do not count.
 struct Interception {
+  /// `before_applied`: the server never sees the request.
   /// `after_applied`: the request is forwarded, and the proxy answers when the server does.
   Moment moment = Moment::before_applied;
   std::uint64_t skip = 0;                ///< Number of requests to let through first.
