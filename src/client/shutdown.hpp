@@ -11,6 +11,15 @@
 namespace norikv::detail {
 
 /// The progress of a close, and the tasks to run when it completes. [loop thread, except for `run_last`]
+///
+/// 1. `ClientCore::begin_close` runs after everything that was submitted earlier. `Session::close` rejects new
+///    operations. When the pending ones or the grace period have ended, it fails what is left. It then waits for its
+///    openings, cancels the streams, and releases the lock for openings.
+/// 2. After the last delivery, `Transport::close` cancels its calls and waits until all have completed.
+/// 3. `EventLoop::close` closes the libuv handles. Tasks that were already posted still run. A new operation has no
+///    loop any more, so it ends with `closed` inside the call.
+/// 4. `ClientCore::finish_close` calls the subscribers' `on_end` and the close callbacks. Thousands of watches take
+///    several iterations. After that the library no longer touches the loop.
 class Shutdown {
  public:
   enum class Stage : std::uint8_t { open, closing, dropping_connections, closed };

@@ -132,6 +132,9 @@ void Session::on_failure(Operation& op, const CallRecord& call, const Verdict& v
 /// Searches and hints are normally free, so that a failover is quick. But if the client is cut off from a leader, the
 /// other nodes name it for as long as that lasts, and the searches of all its shards would flood them. If no
 /// node is available, the searches would likewise flood a proxy that answers in their place.
+///
+/// A search waits at most `LeaderSearch::long_pause` for the budget, so the bound on retries also grows with the number
+/// of waiting operations.
 void Session::draw_on_budget(Operation& op, Decision& decision, TimePoint now) {
   if (op.route.wants_leader() && !op.route.searching()) {
     // Without its hint the operation waits for the search, which resumes it as soon as a leader is known.

@@ -6,7 +6,8 @@
 
 #include "core/session.hpp"
 
-// The search for a shard's leader: one operation tries the nodes, and the others wait for its result.
+// The search for a shard's leader: one operation tries the nodes, and the others wait for its result. A search is an
+// ordinary operation, with the usual timeouts and pauses. If a get is waiting, that get is the searcher.
 namespace norikv::core {
 
 void Session::await_leader(Operation& op, TimePoint now) {

@@ -60,7 +60,7 @@ class TokenCache {
   /// The node accepted a request with this token.
   void on_accepted(std::uint64_t generation, std::size_t node);
   /// The node refused a request or a stream because of this token. If it `is_untried` by the operations that wait,
-  /// `use` still returns it until it is renewed or refused again.
+  /// `use` still returns it until it is renewed or refused again. A newer token that the cache already has is kept.
   void on_refused(std::uint64_t generation, std::size_t node, TimePoint now, double fraction, bool is_untried = false);
 
   /// Replaces the current and recent tokens in a server's or transport's text with a placeholder.

@@ -15,6 +15,8 @@
 
 // Chooses the cause and the words of the error of an operation in the session, whose parts only collect facts. Work
 // that fails before it reaches the session gets its error in src/flow or src/client.
+//
+// No code rewrites or searches a finished message: what the command and Node need is a field or a cause of `Error`.
 namespace norikv::core {
 
 /// The event that has ended an operation.

@@ -37,7 +37,8 @@ class Route {
   [[nodiscard]] const std::optional<std::size_t>& preferred() const { return preferred_; }
   void prefer(std::optional<std::size_t> node) { preferred_ = node; }
 
-  /// The leader that the last failure named, until the next request is sent.
+  /// The leader that the last failure named, until the next request is sent. Only this operation follows the hint, so a
+  /// wrong one costs one request.
   [[nodiscard]] const std::optional<std::size_t>& hinted() const { return hinted_; }
   void forget_hint() { hinted_.reset(); }
   [[nodiscard]] std::uint32_t hint_hops() const { return hint_hops_; }

@@ -20,6 +20,17 @@ inline constexpr std::string_view key_of_shard_0 = "vectors 266448";
 /// last one that exists. A read creates that shard, and the server's views list it. So if n - 1 is still the highest
 /// listed shard after the read of a key whose sequence contains n, there are exactly n. Only that ends the search. All
 /// else serves to reach the highest shard with few reads, since each new shard costs 256 MiB of disk.
+///
+/// For example, a new server has 4 shards, and its first view lists only shard 0.
+///
+/// 1. The client reads `user:123`, whose sequence is 0, 3, 37, 59, ... The next view lists shard 3, so there are at
+///    least 4 shards.
+/// 2. The second view after that read still lists no higher shard, so there are at most 37. The client waits for two
+///    views, because the first may have been on its way before the read.
+/// 3. It reads `world`, whose sequence is 0, 1, 4, 333, ... Two views later shard 1 is listed, and still none above
+///    shard 3. With 5 or more shards the read would have opened shard 4, so there are exactly 4.
+///
+/// A busy program soon uses a key like `world` by chance (`NodeEvidence`). This class makes one up if it does not.
 class ShardSearch {
  public:
   /// The limit of `ClientOptions::total_shards`.

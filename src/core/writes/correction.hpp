@@ -16,6 +16,10 @@ namespace norikv::core {
 /// correction is a second put, on the condition that the key still has that entry. It comes later in the same commit,
 /// so the first write is normally never visible.
 ///
+/// The correction waits for the server's first poll, whose answer would show that the other entry has replaced the
+/// first write instead. Its time limit is less than a commit interval, so the other entry can't be built on the first
+/// write. A cluster gets no corrections, because a new leader can return the client's own older entry.
+///
 /// The server loses about one correction in twenty, so it is sent twice. The operation follows its latest request, and
 /// this class says what is known about the earlier ones. Pure.
 class Correction {

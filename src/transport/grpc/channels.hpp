@@ -85,7 +85,8 @@ class Link {
   /// Whether new calls no longer use the connection on that socket. gRPC reports no GOAWAY, but after one the channel
   /// is not connected, or has opened another socket.
   [[nodiscard]] bool has_left(std::uint64_t socket) const { return !connected() || sockets_->opened() > socket; }
-  /// The statistics of its TCP connection, if it has one.
+  /// The statistics of its TCP connection, if it has one. If the kernel's are not available, only answers and topology
+  /// messages count as data. A Unix socket has no statistics, so no reset is postponed on it.
   [[nodiscard]] std::optional<tcp::Traffic> traffic(TimePoint now) const;
   /// Whether it wants a connection and has none: it is looking up the name, dialling, or pausing after a failure.
   [[nodiscard]] bool connecting() const;

@@ -5,6 +5,15 @@
 
 // Guarantee 5 for writes that meet another client's: a conditional write does not succeed over an entry that its client
 // could see, and no error blames another client for what only this one has done.
+//
+// The first check applies to the profile `norikv`, unless `confirm` is `never`. A conditional write may succeed over
+// another client's only if its rechecks could not show that write:
+//
+// - The other write is a remove, and the key was to be missing or to be removed anyway, or the client has given the key
+//   a time to live, whose end looks the same.
+// - A recheck has failed, was not answered before the write ended, or reached the server too early or too late.
+// - The recheck was not sent, because the loop was blocked or the write might have been opening its shard after a
+//   restart. The check also accepts a missing recheck from a client that has a token source or few slots.
 namespace norikv::simulation {
 namespace {
 

@@ -31,6 +31,17 @@ inline constexpr ErrorCode source_failure = ErrorCode::permission_denied;
 /// The guarantees of the flow scenario, from what users and servers saw. Operations are numbered in the order in which
 /// they were asked for. A key is written either by single operations, or by one bulk call at a time.
 ///
+/// Each result is compared with what the servers have applied. With the checks in flow/, these properties hold too:
+///
+/// - On a healthy cluster each entry succeeds, and is sent about once. Only an entry that is not repeatable may fail,
+///   if the server loses it and the read-back comes too late to prove that. Any entry may time out if its request needs
+///   more than a minute on a slow link.
+/// - On a dead cluster a bulk call ends within 1.5 timeouts, plus `connection.silence` if the nodes are frozen.
+/// - The entries of a key keep their order, and a call reads only a bounded number of entries ahead.
+/// - The client opens no shard twice on a cluster that is healthy or restarts once, whatever its hint. On a healthy
+///   cluster it cancels no opening before its close.
+/// - No error has the cause `concurrent_write`, because each key has one writer.
+///
 /// Most checks run inside the client's callbacks, which must not throw. So the first violation is stored.
 class FlowGuarantees final : public FlowChecks {
  public:

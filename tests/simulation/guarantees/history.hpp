@@ -16,6 +16,16 @@
 namespace norikv::simulation {
 
 /// The history of each key, built from the results of all clients' operations.
+///
+/// Each history must be linearizable: there is an order of its operations, each at a moment between its start and its
+/// end, which explains what every user has seen. The anomalies that the manual documents are allowed:
+///
+/// - If another client writes between the comparison and a conditional write, which is applied all the same, that write
+///   counts as one without a condition. concurrent_writes.cpp decides whether it may succeed.
+/// - If the server has forgotten an idempotency key and applies a repeated write again, that counts as two writes.
+/// - A write that reuses the idempotency key of another write counts as no write. So does a remove, or a put with a
+///   time to live, that is lost while the key is missing anyway.
+/// - An expired value may exist again after the server was killed, also if a remove of it was lost.
 class Histories {
  public:
   /// `kills`: when servers were killed that lose their times to live on restart.

@@ -23,6 +23,14 @@ namespace norikv::simulation {
 
 /// The guarantees of the shared scenario that hold in each of its situations, from what users and the server saw.
 /// Checks run inside the clients' callbacks, which must not throw. So the first violation is stored.
+///
+/// - No shard is opened twice at once. The exceptions are an opening whose client has been frozen for more than a
+///   second, a client that may not write, and a wrong hint that the open shards match.
+/// - No opening is cancelled, unless its program is killed, or another request has opened the shard in the meantime.
+/// - No client records a wrong number of shards, and one that may write never gives the lock up.
+/// - A closed client leaves neither the lock nor a measuring key, unless there was a fault during its close or in the
+///   2 s before.
+/// - A shard has at most 64 measuring keys, and none unless a conditional write has used it.
 class SharedGuarantees {
  public:
   struct Request {

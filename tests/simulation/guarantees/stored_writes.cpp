@@ -4,6 +4,10 @@
 
 // Guarantee 5: a write that succeeded was stored, and a key's writes keep their order. history.cpp checks the same
 // guarantee across operations and clients.
+//
+// A write that succeeds must have been visible in its key. There are three exceptions: a remove whose read-back finds
+// no value, a put whose time to live may have ended before a read-back that finds none, and a write whose idempotency
+// key the server has recognised.
 namespace norikv::simulation {
 namespace {
 

@@ -21,6 +21,9 @@ namespace norikv::simulation {
 /// Checks that one client follows its own rules: where it sends requests, when it retries, which writes overlap. The
 /// rules are implemented a second time here, may ask the client's state, and change when the client's rules change.
 /// The host reports each event to `Guarantees` first, which fills in the observed part of the records.
+///
+/// There is no policy for read-backs, and to these checks a recheck is a probe. The guarantees judge their results, and
+/// scripted tests in tests/core judge their decisions.
 class Policy {
  public:
   Policy(const Scenario& scenario, Agenda& agenda, std::size_t client)
