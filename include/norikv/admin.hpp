@@ -44,14 +44,20 @@ using ShardInfoCallback = UniqueFunction<void(Result<ShardInfo>)>;
 /// below `ClusterView::shards.size()` fails with `invalid_argument`, and nothing is sent.
 class Admin {
  public:
-  /// Asks the shard's leader to take a snapshot and compact its log. Result: the shard, with the leader's replica.
+  /// Asks the shard's leader to take a snapshot and compact its log. That produces no backup.
+  /// Result: the shard, with the leader's replica.
   /// Errors: `not_found` if no responding node has the shard (a server creates a shard on first use of one of its
   /// keys); `unavailable` if a node that may have it could not be asked in time.
   ///
-  /// During a snapshot the server can lose writes that are in flight or were just acknowledged. The call therefore
-  /// waits for this client's writes to the shard to complete, plus `WriteOptions::lane_settle`, and holds back new ones
-  /// until it completes. It can't hold back other clients' writes, or vector writes (stored in shard 0). With
-  /// `WriteOptions::combine`, it can pass earlier writes that still wait for another write of their key.
+  /// A snapshot discards the writes that the server has not applied yet, even if it has just acknowledged them. The
+  /// call therefore waits for this client's writes to the shard to complete, plus `WriteOptions::lane_settle`, and
+  /// holds back new ones until it completes. Until the client has found or checked the number of shards, it does so for
+  /// all shards. With `WriteOptions::combine`, it can pass earlier writes that still wait for another write of their
+  /// key. If it must follow all earlier writes, start it from the callback of `Client::drain`.
+  ///
+  /// Other clients need not pause if they confirm their writes. A confirmed write has been applied, and a discarded one
+  /// is sent again or fails. Pause only the writers that do not read back, because they can report a discarded write as
+  /// a success: other SDKs, clients with `Confirm::never`, and vector writes (stored in shard 0).
   NORIKV_EXPORT Operation snapshot_shard(std::uint32_t shard, AdminOptions options, ShardInfoCallback callback) const;
   NORIKV_EXPORT Operation snapshot_shard(std::uint32_t shard, ShardInfoCallback callback) const;
 

@@ -51,7 +51,8 @@ class Operation {
  public:
   Operation() noexcept = default;
   /// Fails the operation with `cancelled` unless it has already completed. [any thread] The callback runs later, on the
-  /// loop's thread. A write that was already sent may still be applied: its error has `maybe_applied` set.
+  /// loop's thread. A write that was already sent may still be applied: its error has `maybe_applied` set. The next
+  /// write of its key waits for the server's answer to it or, once that is overdue, for `WriteOptions::lane_settle`.
   NORIKV_EXPORT void cancel() const noexcept;
   /// An id that is unique within the client; 0 if the operation was rejected on submission. For `get_many`, the id of
   /// the first key; the other keys have consecutive ids.
@@ -126,7 +127,7 @@ class Client {
   /// Closes with no grace period but with `await_openings`, unless `close` was called: that close keeps its options. On
   /// a borrowed loop it returns at once; run the loop until `uv_run` returns 0, or pending callbacks never run. With an
   /// owned loop it waits for the close and joins the loop's thread, or detaches that thread when called on it. If no
-  /// operation is pending, that close includes a turn with the lock for openings (docs/server.md#opening-of-shards).
+  /// operation is pending, that close includes a turn with the lock (docs/reference.md#the-lock-for-opening-shards).
   NORIKV_EXPORT ~Client();
 
   /// Stores `value` under `key`. Both are copied before the call returns and may hold any bytes. The callback receives
@@ -255,11 +256,12 @@ class Client {
   [[nodiscard]] NORIKV_EXPORT std::shared_ptr<const ClusterView> cluster() const;
 
   /// Whether the client has capacity for one more operation of any key: also in the longest write queue, with time to
-  /// drain it within `ClientOptions::timeout`. So one stalled shard stops a producer; reads are still accepted. It is
-  /// also false while bulk calls wait for capacity. An operation can still fail with `overloaded` if another thread
-  /// takes the capacity, if the server stalls or, with several nodes, its node has reached
-  /// `LimitOptions::queued_per_node`. Writes may still fail if they were queued before the loop became slow, or before
-  /// the client had measured its write rate. After `overloaded`, wait with `when_room`.
+  /// drain it within `ClientOptions::timeout`. So one stalled shard stops a producer; reads are still accepted, and so
+  /// are writes whose own queue is short enough. It is also false while bulk calls wait for capacity. An operation can
+  /// still fail with `overloaded` if another thread takes the capacity, if the server stalls or, with several nodes,
+  /// its node has reached `LimitOptions::queued_per_node`. So after `overloaded`, wait with `when_room`.
+  /// On a slow loop it follows the write rate that the client achieves. Writes may still fail if they were queued
+  /// before the loop became slow, or before the client had measured that rate.
   [[nodiscard]] NORIKV_EXPORT bool has_room() const noexcept;
   /// Calls back once there is capacity for `operations` more operations, capped at the limit, and `has_room`
   /// holds. It checks the write queues for one write only, so a producer still asks `has_room` before each write.
@@ -316,7 +318,13 @@ class Client {
   /// Closes the client. New operations are rejected. Pending ones have `grace` to finish, by default the client's
   /// timeout, and then fail with `closed`. As soon as none is left, every handle, connection and stream is released.
   /// Before that, a client finishes its turn with the lock for opening shards within `grace`, and releases the lock.
+  /// After a start of the server that turn can take 3 s, and the release can take up to a second even without `grace`.
   /// It also waits for the shards that the server is opening for it, for up to a minute: see `CloseOptions`.
+  /// With `TransportKind::grpc`, a connection that has just had an error page or an unusable reply can stay open for
+  /// about a second longer.
+  ///
+  /// Other threads must stop calling the client at their first `closed`, or they can delay the close.
+  /// The callback runs after all subscriptions have ended.
   /// After the callback the library no longer touches the loop or its memory. May be called repeatedly: each callback
   /// runs once, and the shortest grace period applies (capped at `max_duration`). Do not resubmit from a callback that
   /// received `closed`: that would loop forever.

@@ -28,6 +28,14 @@
 ///   the loop's thread, or while the loop does not run.
 /// - When the scope in an operation's options ends, the coroutine resumes with `cancelled`. To end a coroutine
 ///   with its object, keep its `Task` as a member. Catch exceptions inside such a task, because nobody awaits it.
+/// - Check every result. Clang warns if you drop that of a `co_await`, but g++ 16 does not.
+///
+/// Any coroutine type that accepts standard awaitables works. With g++ 16, a type other than `Task` has two limits:
+/// - Do not write `co_await` in the head of a range-based `for`, because that is miscompiled from C++23 on. Store the
+///   result in a variable first.
+/// - If the type starts at once, call the coroutine on the client's loop thread. The call still writes to the frame
+///   after the coroutine has suspended, which is a data race if another thread resumes it. `Task` and `spawn` are safe
+///   on every thread.
 namespace norikv::coro {
 
 /// An operation that has not started yet. `co_await` starts it and yields an `Outcome`.

@@ -32,7 +32,7 @@ enum class ErrorCode : int {
   /// in the phase `awaiting_leader`.
   not_leader = 7,
   /// The key has another version (`Error::mismatch`), does not exist, or exists despite the precondition `absent`. If
-  /// `Error::maybe_applied` is set, the client can't tell whether the conditional write was applied.
+  /// `Error::maybe_applied` is set, the write may have been applied before the key changed, or over that change.
   precondition_failed = 8,
   protocol = 9,            ///< The server's answer is missing or does not parse.
   not_supported = 10,      ///< The server does not support this request, or this form of it.
@@ -97,8 +97,10 @@ enum class ErrorCause : std::uint8_t {
   shard_count_unknown,  ///< Requests for new keys wait while the client finds or checks the number of shards.
   slow_loop,            ///< Long iterations of the event loop limit the writes to the shard.
   concurrent_write,     ///< Another client wrote the key at the same moment, and one write may replace the other.
-  read_denied,    ///< The client may not read the key, so it can't confirm the write. See `WriteOptions::confirm`.
-  rival_leaders,  ///< Two of the client's nodes are separate stores. It lasts until `Client::set_nodes` removes one.
+  read_denied,  ///< The client may not read the key, so it can't confirm the write. See `WriteOptions::confirm`.
+  /// Two of the client's nodes are separate stores. It lasts until `Client::set_nodes` removes one of them, or you
+  /// create a new client. Stopping one does not end it, because the other lacks its writes.
+  rival_leaders,
 };
 
 /// The enumerator's name, such as "no_leader". [any thread]
@@ -127,12 +129,23 @@ struct Error {
   std::string node;                         ///< The last node that was asked, if any.
   std::optional<std::uint32_t> shard;       ///< The shard of the key; empty without a key, or while it is unknown.
   bool maybe_applied = false;               ///< Writes only: the server may have applied it, or may still do so.
-  Phase phase = Phase::queued;              ///< The stage that the operation had reached.
+  Phase phase = Phase::queued;              ///< The stage that it had reached. Meaningful only for a key's operation.
   std::optional<VersionMismatch> mismatch;  ///< With `precondition_failed`, if the server reported them.
-  std::vector<Attempt> attempts;            ///< The first and the most recent attempts, oldest first, at most 16.
-  std::uint32_t attempts_made = 0;          ///< Total number of failed or abandoned attempts.
-  bool permanent = false;                   ///< This call would fail again, although others with `code` may not.
-  ErrorCause cause = ErrorCause::none;      ///< The likely cause. Branch on this, not on the text of `message`.
+  /// The first 4 and the last 12 attempts, oldest first. If the operation was waiting for a leader search, these are
+  /// the attempts of that search.
+  std::vector<Attempt> attempts;
+  /// Total number of failed or abandoned attempts. 0 does not mean that nothing was written: see `maybe_applied`.
+  std::uint32_t attempts_made = 0;
+  /// This call would fail again, although others with `code` may not, so the advice is `do_not_retry`. Other errors can
+  /// have that advice too, so decide by `advice()`. It is set in these cases:
+  /// - A put with the precondition `absent` finds that the key exists.
+  /// - The client's nodes are separate stores (`ErrorCause::rival_leaders`).
+  /// - A write with an idempotency key of your own was acknowledged but not confirmed. The server would ignore a retry
+  ///   with that idempotency key.
+  /// - The shard keeps acknowledging writes without storing them.
+  /// - The server's vector service rejects the request.
+  bool permanent = false;
+  ErrorCause cause = ErrorCause::none;  ///< The likely cause. Branch on this, not on the text of `message`.
   /// The option that is refused, as C++ spells it, such as "TlsOptions::ca". Empty for other errors.
   std::string option;
   /// What is wrong with `option`, such as "holds no certificate". It can follow your own name for that setting.

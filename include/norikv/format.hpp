@@ -3,6 +3,13 @@
 /// Formatters for `std::format`, and for fmt if it is available. They print what `operator<<` prints, and
 /// take the format specifications of a string, such as `{:>20}`. A program's own formatter for one type takes
 /// precedence. No other header includes this one.
+///
+/// `operator<<` prints errors, results, entries, versions, events, statistics, enumerators and `ClientOptions`, and a
+/// `std::optional` of them. The output is meant for people, and its format may change. Options are printed without
+/// their secrets, but entries and key events print their keys and values.
+///
+/// If you use spdlog with its bundled fmt, include spdlog first. Otherwise this header includes the system's fmt, and
+/// the program does not link.
 #include <norikv/detail/printable.hpp>
 
 #include <concepts>

@@ -26,27 +26,31 @@ namespace norikv {
 struct WriteOptions {
   /// Maximum writes in flight per shard; 0 = unlimited. Writes of one key always keep their order. With 1, so do all
   /// writes to a shard, and none are combined, but NoriKV 0.1.0 then completes only about 6 per second and shard. A
-  /// write whose shard is uncertain, because the number of shards is in doubt, is ordered by its key only.
+  /// write whose shard is uncertain, because the number of shards is in doubt, is ordered by its key only. So are the
+  /// writes of bulk calls, unless `confirm` is `never`.
   std::uint32_t in_flight_per_shard = 256;
   /// Minimum interval between the starts of two writes to one shard. With more than one write in flight, the client
-  /// raises it automatically as needed.
+  /// raises it as needed to avoid lost writes. A correction (docs/write-safety.md#conditional-writes) waits neither for
+  /// this interval nor for `in_flight_per_shard`.
   Duration spacing{0};
   /// Maximum queued writes per shard; further ones fail with `overloaded`, unless the number of shards is in doubt.
+  /// `writes=ordered` in a URL sets it to 64.
   std::uint32_t queued_per_shard = 4096;
-  /// How long further writes of a key wait after a write with an unknown outcome. If `in_flight_per_shard` is 1, the
-  /// rest of the shard's write queue (its "lane") waits too, unless either write is ordered by its key only. The lane
-  /// also pauses this long before every snapshot. The default covers three commit ticks of the server. If
-  /// `in_flight_per_shard` is 0 and writes are not read back, a write with an idempotency key is retried without this
-  /// pause.
+  /// How long further writes of a key wait after a write with an unknown outcome, in case the server still applies it.
+  /// If `in_flight_per_shard` is 1, the rest of the shard's write queue (its "lane") waits too, unless either write is
+  /// ordered by its key only. The lane also pauses this long before every snapshot. The default covers three commit
+  /// ticks of the server. If `in_flight_per_shard` is 0 and writes are not read back, a write with an idempotency key
+  /// is retried without this pause.
   Duration lane_settle = std::chrono::milliseconds{500};
   /// Generates an idempotency key for every write that has none, as `IdempotencyKey{automatic}` does. Off by default,
   /// because NoriKV 0.1.0 never frees these keys.
   bool automatic_idempotency_keys = false;
+  /// Whether a write is read back before it is reported as a success.
   Confirm confirm = Confirm::always;
   /// Repeats a put or remove after an unknown outcome, until its deadline. It may then be applied twice, and overwrite
-  /// what another program has written in between. Never applies to conditional writes, updates, or writes with an
-  /// idempotency key of your own. The write is also repeated if its read-back is late and finds another program's
-  /// value, which it then overwrites.
+  /// what another program has written in between. Never applies to conditional writes, updates, vector writes, or
+  /// writes with an idempotency key of your own. The write is also repeated if its read-back is late and finds another
+  /// program's value, which it then overwrites.
   bool repeatable = false;
   /// Sends writes that wait for the same key as one. Of consecutive puts and removes the last is sent; consecutive
   /// updates run in order on each other's results, and become one conditional write. Writes with a precondition or an
@@ -74,7 +78,8 @@ struct RetryBudget {
   std::uint32_t per_second = 512;  ///< Refill rate; 0 = retries are never delayed.
 };
 
-/// Per-node circuit breaker: after consecutive failures, requests avoid the node if another one can serve them.
+/// Per-node circuit breaker: after consecutive failures, requests avoid the node if another one can serve them. It
+/// never makes an operation fail early.
 struct BreakerOptions {
   /// Consecutive failures that open the breaker; 0 = no breaker. If there is no alternative node, this also limits how
   /// many retryable requests (reads, repeatable writes, and writes with an idempotency key) try the failing node
@@ -100,7 +105,7 @@ struct RetryOptions {
   /// with an idempotency key is cancelled. A read is left running beside the next attempt, and the first answer counts.
   /// Other attempts may run until the operation's deadline. A read that may be opening a shard outlives its operation:
   /// it is left running for up to a minute, or for this time if that is longer. A node whose reads are all slow gets
-  /// only a few further attempts.
+  /// only a few further attempts, apart from read-backs. A read that gets none keeps waiting for its first answer.
   Duration attempt_timeout = std::chrono::seconds{1};
   /// If a search for a leader has no answer after this time, a second node is asked as well. 0 = never.
   Duration join_probe_after = std::chrono::milliseconds{250};
@@ -119,13 +124,15 @@ struct RetryOptions {
 };
 
 /// Resource limits, checked on submission. An operation that exceeds a limit fails with `overloaded`, and its data is
-/// not copied. Each rejection holds about 200 bytes for its callback until the next loop turn.
+/// not copied. Each rejection holds about 200 bytes until its callback has run, and their number is not limited.
 struct LimitOptions {
   /// Maximum pending operations (callback not yet run), excluding those counted under `queued_per_node`. While writes
-  /// fill the client, reads may exceed it by an eighth.
+  /// fill the client, reads may exceed it by an eighth, so that writes can't block them all.
   std::size_t operations = 4096;
   /// Maximum total size of pending keys and values. With several nodes, one node may use at most half. A single
   /// operation above the limit fails with `invalid_argument`. The value of an `update` is counted but not rejected.
+  /// The containers of pending bulk writes have a separate total with this limit, and so do those of `get_many`. No
+  /// single container is too large for it.
   std::size_t bytes = 64 * 1024 * 1024;
   /// Callbacks and events delivered in one turn; the rest follows in the next. On a slow loop a client runs several
   /// turns in one iteration, and makes that iteration up to 25 ms longer. A value below the default switches this off.
@@ -146,16 +153,19 @@ struct LimitOptions {
 /// `grpc` if this build of the library has it, otherwise `h2`. [any thread]
 [[nodiscard]] NORIKV_EXPORT TransportKind default_transport() noexcept;
 
-/// Connections and topology streams. Each timeout applies to a single attempt.
+/// Connections and topology streams. Each client has its own connection pool, which all of its operations share. HTTP/2
+/// multiplexes many requests over one connection. Each timeout applies to a single attempt.
 struct ConnectionOptions {
-  /// Connections to each node. More than one helps where a server or a proxy limits the streams per connection.
+  /// Connections to each node. More than one helps where a server or a proxy limits the streams per connection. On a
+  /// slow link, the client can open one more for a while.
   std::uint32_t per_node = 1;
-  /// Timeout for connecting to one address. gRPC may take up to 1.2 times `reconnect.cap`, if that is longer.
+  /// Timeout for connecting to one address. After several failures in a row, gRPC may take up to 1.2 times
+  /// `reconnect.cap` (2.4 s by default), if that is longer.
   Duration connect_timeout = std::chrono::seconds{1};
   /// The first and the longest pause between connection attempts to one node.
   Backoff reconnect{std::chrono::milliseconds{100}, std::chrono::seconds{2}};
-  /// HTTP/2 PING interval; 0 = off. Servers refuse pings more often than every five minutes unless they are set up for
-  /// it.
+  /// HTTP/2 PING interval, rounded up to whole milliseconds; 0 = off. Servers refuse pings more often than every five
+  /// minutes unless they are set up for it. The client detects dead connections without this option.
   Duration keepalive{0};
   /// How long a PING may stay unanswered.
   Duration keepalive_timeout = std::chrono::seconds{5};
@@ -166,11 +176,13 @@ struct ConnectionOptions {
   /// bytes per shard, assuming at least 65,536 shards unless the number is pinned. A larger value can't be written
   /// either, since writes are read back.
   std::size_t max_reply_size = 16 * 1024 * 1024;
-  /// Whether to follow the environment's http:// proxy: grpc_proxy, https_proxy, http_proxy; no_grpc_proxy, no_proxy.
+  /// Whether to follow the environment's http:// proxy: grpc_proxy, https_proxy, http_proxy. Its port defaults to 443.
+  /// The hosts and address ranges in no_grpc_proxy or no_proxy bypass it.
   bool use_http_proxy = false;
   /// Keep a topology stream open to every node. Without streams, leaders are found only by sending requests: if a node
   /// that led many shards hangs, the new leaders are found a few at a time, as requests to that node time out.
-  /// Without streams, `Client::members` reports nothing, not even `failed`, and there is no warning.
+  /// Without streams, `Client::members` reports nothing, not even `failed`, and there is no warning. The client then
+  /// takes no lock for opening shards either, and can't find their number (docs/failover.md#without-topology-streams).
   bool watch_topology = true;
   /// A stream without a message for this long is reported as silent, and another one is opened after a pause as in
   /// `reconnect`. A node is down after twice this time without a message or an answer, or later if the new stream would
@@ -197,8 +209,12 @@ enum class LogLevel : std::uint8_t { debug, info, warning, error };
 }
 
 /// The options of a client. Only `nodes` has no default. `options_from_url` in norikv/url.hpp reads them from a URL.
+///
+/// The error for an invalid option names the option. It repeats no text that may be a misplaced secret, such as an
+/// invalid address or the path of a key. The longest duration that an option accepts is `max_duration`.
 struct ClientOptions {
   /// The nodes: "host:port", "1.2.3.4:7447", "[::1]:7447" or "unix:/path". At least one; no duplicates. Trimmed.
+  /// A host name has at most 63 characters between dots, and a path has no parameters such as "?a=b".
   std::vector<std::string> nodes{};
   /// The server's number of shards, 1 to 1,048,576. It is a hint: the client checks it, and corrects a wrong one with
   /// a warning. It is rarely needed, because the first client finds the number and records it on the server.
@@ -235,14 +251,23 @@ struct ClientOptions {
   /// data. A client without `ConnectionOptions::watch_topology` relies on the number in the same way.
   bool pin_shards = false;
   /// Sent in front of every key, so that applications can share a server. It counts towards the limits on sizes.
-  /// Results and errors name keys without it. Vectors are not affected.
+  /// Results and errors name keys without it. Vectors and idempotency keys are not affected. `shard_of` does not add
+  /// it, so pass that function the key with its prefix.
   std::string key_prefix{};
-  /// While every node is down, single operations and `get_many` that were not sent end at once with `unavailable`,
-  /// instead of waiting for their timeout. A node is down if connecting to it fails, or if the check of its connection
-  /// goes unanswered. Operations still wait for the first attempt to connect, and for a new one after new TLS settings
-  /// or a pause of the loop. If further pauses disturb that attempt, each operation waits for `connect_timeout` without
-  /// the pauses. They also wait for an election and for the opening of a shard. A `get_many` keeps the results that it
-  /// already has. Watches and bulk writes wait as without this option.
+  /// While every node is unreachable, operations that were not sent end at once with `unavailable`, even if they were
+  /// already waiting when the outage began. A node is unreachable if connecting to it fails, or if the check of its
+  /// connection goes unanswered.
+  /// - An operation that was sent waits for its answer or its timeout, because a frozen server may still answer. If the
+  ///   connection breaks, a read fails at once. A write then waits for the server if it can be retried, or if only its
+  ///   read-back is outstanding. Any other write fails with `Error::maybe_applied`.
+  /// - A `get_many` ends at once if any of its reads is unsent or has failed. It keeps the results that it already has.
+  /// - Watches, bulk writes and `wait_ready` wait as without this option. So does a put or remove that was combined
+  ///   with an entry of a bulk write.
+  /// - Operations still wait for the first attempt to connect, for an election, and for the opening of a shard.
+  /// - After new TLS settings or a pause of the loop, the server may have become reachable, so they wait for a new
+  ///   attempt. A pause is a long time in which the loop was blocked or not run; an idle loop is not paused. If further
+  ///   pauses disturb that attempt, each operation waits for `connect_timeout` without the pauses, and can fail
+  ///   although the server is back.
   bool fail_fast = false;
 };
 

@@ -13,6 +13,7 @@ namespace norikv {
 
 /// Jump Consistent Hash (Lamping and Veach, 2014) in the server's order of floating-point operations: divide, then
 /// multiply. Result in [0, buckets); `buckets` 0 is treated as 1. [any thread] No allocation.
+/// For very rare keys, NoriKV's official SDKs round differently and compute another shard than the server.
 [[nodiscard]] NORIKV_EXPORT std::uint32_t jump_hash(std::uint64_t hash, std::uint32_t buckets) noexcept;
 
 /// The shard that holds `key` in a cluster of `total_shards`: `jump_hash(key_hash(key), total_shards)`.

@@ -81,16 +81,19 @@ struct Precondition {
   bool is_absent = false;          ///< The key must not exist.
 };
 
-/// The write takes effect only if the key exists with this version. NoriKV 0.1.0 does not compare and write atomically:
-/// rarely, this write overwrites another that came after the comparison. It then fails with `Error::maybe_applied`
-/// (docs/write-safety.md).
+/// The write takes effect only if the key exists with this version. NoriKV 0.1.0 does not compare and write atomically,
+/// so another client's write can come in between. The client normally notices that, and a put then tries to restore
+/// the other value within the same commit, with a new version and no TTL. Whether or not that works, the write fails
+/// with `precondition_failed`, `Error::maybe_applied` and the cause `concurrent_write`. If the client misses the other
+/// write, which is rare, this one overwrites it and succeeds (docs/write-safety.md#conditional-writes).
 [[nodiscard]] constexpr Precondition at(Version version) noexcept { return Precondition{version, false}; }
 
 /// The write takes effect only if the key is missing. The server has no such condition: the client reads the key,
-/// writes, and reads it again to see whose value is stored. If another client creates the key in between, this write
-/// can overwrite that value, and then fails with `Error::maybe_applied`. If acknowledgements are trusted (see
-/// `Confirm`) it does not read again, and succeeds. Otherwise it starts after a random delay of up to 60 ms, so that
-/// two such puts of the same value rarely both succeed.
+/// writes, and reads it again to see whose value is stored. If another client creates the key in between, the put
+/// behaves as described for `at`. If acknowledgements are trusted (see `Confirm`) it does not read again, so it
+/// overwrites that value and succeeds. Otherwise it starts after a random delay of up to 60 ms, so that two such puts
+/// of the same value rarely both succeed. Only `put` accepts it. To claim a job with it, follow the rules in
+/// docs/write-safety.md#claims.
 inline constexpr Precondition absent{std::nullopt, true};
 
 /// Whether writes are confirmed: the client reads the key before the write and again after the acknowledgement, to
@@ -105,7 +108,12 @@ enum class Confirm : std::uint8_t {
   /// every write.
   always,
   /// Acknowledgements are trusted. With NoriKV 0.1.0 acknowledged writes get lost, and only
-  /// `WriteOptions::in_flight_per_shard = 1` keeps this client's own writes from colliding.
+  /// `WriteOptions::in_flight_per_shard = 1` keeps this client's own writes from colliding. A wrong number of shards
+  /// defeats that until it is corrected. If the client knows that number, it still warns if two of its own writes get
+  /// the same version, because one of them is then lost. It does not notice a write that is lost to another client's.
+  ///
+  /// After a restart of the server, a put can return a version that differs from the stored one. So use only versions
+  /// that `get` has returned.
   never,
 };
 
