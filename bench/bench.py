@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures this client beside generated gRPC stubs and h2load, all against one lean server (docs/performance.md).
+"""Measures this client beside generated gRPC stubs and h2load, all against one lean server (bench/README.md).
 
 usage: bench.py BUILD-DIRECTORY [--quick | --headline | --open-loop | --depth | --scale | --micro] [--json FILE] [--op OP] [--in-flight N]
                 [--value-bytes N] [--client NAME] [--nodes N] [--rounds N] [--seconds S] [--chart FILE] [--pinned] [--tls]

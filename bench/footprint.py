@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Prints how large programs are that use norikv, and how long they run: docs/performance.md.
+"""Prints how large programs are that use norikv, and how long they run: bench/README.md.
 
 usage: NORIKV_URL=HOST:PORT footprint.py PROGRAM...
 

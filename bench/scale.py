@@ -1,4 +1,4 @@
-"""`./dev bench --scale`: what an operation, an event or a view costs as the work around it grows (docs/performance.md)."""
+"""`./dev bench --scale`: what an operation, an event or a view costs as the work around it grows (bench/README.md)."""
 
 import json
 

@@ -1,5 +1,5 @@
 // For each event that touches all operations of a full client: the most CPU time of one iteration of its loop. The
-// client comes from a plain URL and has the default limits. Prints the table of docs/performance.md.
+// client comes from a plain URL and has the default limits. Prints a table of events and loads (bench/README.md).
 //
 // usage: stalls [EVENT [LOAD]]    Parts of their names select rows and columns.
 #include <algorithm>

@@ -1,4 +1,4 @@
-// Compares the package with @grpc/grpc-js, in turns and against one server (docs/performance.md).
+// Compares the package with @grpc/grpc-js, in turns and against one server (bench/README.md).
 // usage: bench.mjs REPLY-SERVER PROTO [ROUNDS [SECONDS]], in a folder that has both packages
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -76,9 +76,10 @@ enum class KeyChange : std::uint8_t {
 /// 128 KiB of them, or one value. Polls of smaller values can add another 128 KiB, so both kinds together can hold
 /// about 256 KiB. While the limit on large values matters, one more get every 2 s measures the round trip.
 ///
-/// After an outage a poll opens its shard as a get does. A client that can't take the lock for that (docs/server.md)
-/// first leaves it to other programs: a key that has been read before waits until a topology view lists its shard, or
-/// for a random time of 5 to 45 s. That time starts again, for up to two minutes, whenever another shard is opened.
+/// After an outage a poll opens its shard as a get does. A client that can't take the lock for that
+/// (docs/reference.md#limits-of-the-lock) first leaves it to other programs: a key that has been read before waits
+/// until a topology view lists its shard, or for a random time of 5 to 45 s. That time starts again, for up to two
+/// minutes, whenever another shard is opened.
 struct KeyEvent {
   KeyChange change = KeyChange::current;
   std::string key{};              ///< Without `ClientOptions::key_prefix`.

@@ -41,5 +41,5 @@ for each in 'zlib z' 'openssl ssl crypto' 'libnghttp2 nghttp2'; do # OpenSSL can
   # shellcheck disable=SC2086  # the arguments are words
   use_archives $each 2>>log ||
     echo "norikv: warning: ${each%% *} has no usable static library, so the add-on will call Node's copy where it can." \
-      "Install the static library, or use the tarball (node/README.md)." >&2
+      "Install the static library, or use the tarball (docs/reference.md#installing-from-git)." >&2
 done

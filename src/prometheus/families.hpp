@@ -14,7 +14,7 @@ namespace norikv::metrics {
 
 using Labels = std::map<std::string, std::string>;
 
-/// One metric: its name says its unit. The list is docs/metrics-reference.md.
+/// One metric: its name says its unit. The list is docs/reference.md#metrics.
 struct Definition {
   const char* name;
   ::prometheus::MetricType type;

@@ -15,7 +15,8 @@ struct StatsCounter {
 };
 
 constexpr std::array<StatsCounter, Clients::counter_count> counters{{
-    {&Stats::probes, {"norikv_client_probes_total", MetricType::Counter, "Searches for a shard's leader."}},
+    {&Stats::probes,
+     {"norikv_client_probes_total", MetricType::Counter, "Searches for a shard's leader or for the number of shards."}},
     {&Stats::joined_probes,
      {"norikv_client_joined_probes_total", MetricType::Counter, "Searches that asked a second node beside the first."}},
     {&Stats::hedges, {"norikv_client_hedges_total", MetricType::Counter, "Stale reads that asked a second node."}},

@@ -11,7 +11,7 @@ namespace norikv::util {
 /// The keys that a client reads to find or check the number of shards begin with this. It never writes them.
 inline constexpr std::string_view search_key_prefix = "norikv-shards/";
 
-/// All other keys that a client uses for itself begin with this. docs/server.md describes them.
+/// All other keys that a client uses for itself begin with this. docs/reference.md#the-clients-own-keys describes them.
 inline constexpr std::string_view own_key_prefix = "norikv-client/";
 
 /// The lock for opening shards. It is the first key of this form that is in shard 0 for up to 2^22 shards.

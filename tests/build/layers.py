@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks all includes against the permitted dependencies between layers (docs/architecture.md)."""
+"""Checks all includes against the permitted dependencies between layers (src/README.md)."""
 
 import re
 import sys

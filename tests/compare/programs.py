@@ -140,6 +140,8 @@ def node_suites(release: Release, source: Path) -> list[Suite]:
     output("npm", "install", "--offline", "--no-audit", "--no-fund", "--silent", packed, cwd=app)
     readme = (source / "node/README.md").read_text(encoding="utf-8")
     (app / "node_modules/norikv/README.md").write_text(readme, encoding="utf-8")
+    for example in source.glob("examples/*.mjs"):
+        (app / "node_modules/norikv/examples" / example.name).write_bytes(example.read_bytes())
     typed = "".join(re.findall(r"^```ts\n(.*?)^```", readme, re.MULTILINE | re.DOTALL))
     (app / "readme.mts").write_text(f"declare const client: import('norikv').Client;\n{typed}", encoding="utf-8")
 

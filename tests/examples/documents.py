@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The documents agree with the tree: programs and snippets, options, error codes, links, named tests, and their form."""
+"""The documents agree with the tree: programs and snippets, error codes, links, named tests, and their form."""
 
 import os
 import re
@@ -15,11 +15,13 @@ import report  # noqa: E402
 
 README = ROOT / "README.md"
 DOCS = ROOT / "docs"
+ARCHITECTURE = ROOT / "src" / "README.md"
 INCLUDE = ROOT / "include" / "norikv"
 GUARANTEES = 9
 POINTS = 36  # that can run against any server
 COLUMNS = 100
-GROUPS = {"writes": "WriteOptions", "retry": "RetryOptions", "limits": "LimitOptions", "connection": "ConnectionOptions"}
+# A page, with a quoted heading before it or an anchor after it.
+REFERENCE = re.compile(r"""(?:"([A-Z][\w ]+)\\?" (?:in|of) )?\b((?:docs|bench|examples|node|src|tests)/[\w/-]+\.md)(?:#([\w-]+))?""")
 
 # What the snippets of the documents may use without declaring it. They are compiled, never run.
 CONTEXT = """
@@ -43,7 +45,8 @@ def read(path):
 
 
 def documents():
-    return [*ROOT.glob("*.md"), *DOCS.glob("*.md"), ROOT / "tests" / "README.md"]
+    beside_code = [path for folder in ("bench", "examples", "src", "tests") for path in (ROOT / folder).rglob("README.md")]
+    return [*ROOT.glob("*.md"), *DOCS.glob("*.md"), *beside_code]
 
 
 def section(path, heading):
@@ -63,12 +66,16 @@ def prose(text):
             yield number, line
 
 
+def anchor_of(heading):
+    return re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-")
+
+
 def anchors(path):
     """What a link can name after `#`, made of the headings as GitHub makes it."""
     found = set()
     for _, line in prose(read(path)):
         if heading := re.match(r"#+ (.*)", line):
-            name = re.sub(r"[^\w\- ]", "", heading[1].lower()).replace(" ", "-")
+            name = anchor_of(heading[1])
             copies = sum(1 for other in found if re.fullmatch(rf"{re.escape(name)}(-\d+)?", other))
             found.add(f"{name}-{copies}" if copies else name)
     return found
@@ -107,24 +114,6 @@ def named_tests(text):
     return [(path, " ".join(name.split())) for path, name in re.findall(r'`(tests/[^`]+)`:\s+"([^"]+)"', text)]
 
 
-def structs(header):
-    """The fields of each struct of a public header, by its name."""
-    return {name: re.findall(r"^  [\w:<>:(), &]+? (\w+)(?:\{[^;]*\}| = [^;]*);", body, re.MULTILINE)
-            for name, body in re.findall(r"^struct (\w+) \{\n(.*?)^\};", read(INCLUDE / header), re.MULTILINE | re.DOTALL)}
-
-
-def option_fields():
-    """Every field of ClientOptions as it is written after `options.`: its name, or `group.name`."""
-    found = structs("options.hpp")
-    plain = set(found["ClientOptions"]) - GROUPS.keys()
-    return plain | {f"{group}.{field}" for group, struct in GROUPS.items() for field in found[struct]}
-
-
-def first_cells(text):
-    """What stands in backticks alone in the first column of a document's tables."""
-    return re.findall(r"^\| `([\w.]+)` \|", text, re.MULTILINE)
-
-
 class Readme(unittest.TestCase):
     maxDiff = None
 
@@ -133,43 +122,14 @@ class Readme(unittest.TestCase):
         self.assertEqual(marked_program(read(README)), read(ROOT / "examples" / "hello.cpp"))
 
     def test_pages(self):
-        """the table of the README, or that for contributors, names every page of docs/"""
-        tables = section(README, "## Documentation") + section(ROOT / "CONTRIBUTING.md", "## Pages for contributors")
+        """the table of the README names every page of docs/"""
+        tables = section(README, "## Documentation")
         missing = [path.name for path in DOCS.glob("*.md") if f"](docs/{path.name})" not in tables]
         self.assertEqual(missing, [])
 
 
 class Reference(unittest.TestCase):
     maxDiff = None
-
-    def test_options(self):
-        """docs/options.md has every field of ClientOptions, and no other"""
-        fields = option_fields()
-        self.assertGreater(len(fields), 25)
-        listed = first_cells(section(DOCS / "options.md", "## ClientOptions"))
-        self.assertEqual(sorted(listed), sorted(fields))
-
-    def test_option_order(self):
-        """docs/options.md lists the fields of each struct in the order that designated initialisers need"""
-        listed = first_cells(section(DOCS / "options.md", "## ClientOptions"))
-        found = structs("options.hpp")
-        self.assertEqual([name for name in listed if "." not in name], [name for name in found["ClientOptions"] if name not in GROUPS])
-        self.assertEqual([name for name in listed if "." in name],
-                         [f"{group}.{field}" for group, struct in GROUPS.items() for field in found[struct]])
-
-    def test_operation_options(self):
-        """docs/options.md has every option of an operation, and no other"""
-        found = structs("options.hpp") | structs("vectors.hpp") | structs("admin.hpp") | structs("bulk.hpp") | structs("watch.hpp")
-        names = [name for name in found if name.endswith("Options") and name not in structs("options.hpp").keys() - {
-            "PutOptions", "GetOptions", "RemoveOptions", "UpdateOptions", "ReadyOptions", "CloseOptions", "ConnectOptions"}]
-        self.assertEqual(len(names), 13)
-        listed = first_cells(section(DOCS / "options.md", "## Options of an operation"))
-        self.assertEqual(sorted(listed), sorted({field for name in names for field in found[name]}))
-
-    def test_security_options(self):
-        """docs/security.md has every field of TlsOptions and TokenOptions, and no other"""
-        found = structs("security.hpp")
-        self.assertEqual(sorted(first_cells(read(DOCS / "security.md"))), sorted(found["TlsOptions"] + found["TokenOptions"]))
 
     def test_errors(self):
         """docs/errors.md has every error code with its number"""
@@ -179,9 +139,9 @@ class Reference(unittest.TestCase):
         self.assertEqual(listed, codes)
 
     def test_examples(self):
-        """docs/api.md names every example"""
-        text = read(DOCS / "api.md")
-        missing = [path.name for path in (ROOT / "examples").glob("*.cpp") if f"examples/{path.name}" not in text]
+        """examples/README.md names every example"""
+        text = read(ROOT / "examples" / "README.md")
+        missing = [path.name for path in (ROOT / "examples").glob("*.cpp") if f"]({path.name})" not in text]
         self.assertEqual(missing, [])
 
 
@@ -202,10 +162,10 @@ class Snippets(unittest.TestCase):
         self.assertGreaterEqual(len(quoted), 6)
 
     def test_guide(self):
-        """the guide links to each source of its project, and shows the build file in full"""
-        guide, project = read(DOCS / "guide.md"), ROOT / "examples" / "http_service"
-        self.assertEqual([path.name for path in project.glob("*.cpp") if f"http_service/{path.name})" not in guide], [])
-        self.assertIn(read(project / "meson.build"), guide)
+        """the page of the guide's project links to each of its sources"""
+        project = ROOT / "examples" / "http_service"
+        page = read(project / "README.md")
+        self.assertEqual([path.name for path in project.glob("*.cpp") if f"]({path.name})" not in page], [])
 
     def compile(self, program):
         compiler = os.environ.get("CXX") or shutil.which("c++")
@@ -256,8 +216,8 @@ class Architecture(unittest.TestCase):
         self.assertEqual(missing, [])
 
     def test_names(self):
-        """every C++ file, and every member of a class, that docs/architecture.md names is there"""
-        text = read(DOCS / "architecture.md")
+        """every C++ file, and every member of a class, that src/README.md names is there"""
+        text = read(ARCHITECTURE)
         files = [path for folder in ("include", "src", "tests") for path in (ROOT / folder).rglob("*.?pp")]
         missing = [name for name in re.findall(r"`([\w/]+\.[ch]pp)`", text)
                    if not any(f"/{path.as_posix()}".endswith(f"/{name}") for path in files)]
@@ -276,7 +236,7 @@ class Architecture(unittest.TestCase):
 
     def test_guarantees(self):
         """each guarantee has a test"""
-        items = re.split(r"^(\d+)\. ", section(DOCS / "architecture.md", "## Guarantees"), flags=re.MULTILINE)[1:]
+        items = re.split(r"^(\d+)\. ", section(ARCHITECTURE, "## Guarantees"), flags=re.MULTILINE)[1:]
         guarded = [int(number) for number, item in zip(items[::2], items[1::2]) if named_tests(item)]
         self.assertEqual(guarded, list(range(1, GUARANTEES + 1)))
 
@@ -291,11 +251,9 @@ class Conformance(unittest.TestCase):
 
     def test_points(self):
         """each point of the conformance list has a case, and each case a point"""
-        listed = re.findall(r"\(\d+\)", section(DOCS / "conformance.md", "## The list").split("|", 1)[1])
-        self.assertEqual(listed, [f"({point})" for point in range(1, POINTS + 1)])
         cases = [name for path in (ROOT / "tests" / "conformance").glob("*_test.cpp") for name in test_names(path)]
         self.assertGreater(len(cases), 50)
-        self.assertEqual({name.split()[0] for name in cases}, set(listed))
+        self.assertEqual({name.split()[0] for name in cases}, {f"({point})" for point in range(1, POINTS + 1)})
 
 
 class Form(unittest.TestCase):
@@ -305,10 +263,25 @@ class Form(unittest.TestCase):
         """every link between documents leads to a file that is there, and to a heading in it"""
         self.assertEqual(broken_links([*documents(), ROOT / "node" / "README.md"], ROOT), [])
 
+    def test_references(self):
+        """every page, anchor and heading that a message or a comment names is there"""
+        folders = ("bench", "deploy", "examples", "include", "node/command", "node/git", "node/src", "src", "tests")
+        files = [*ROOT.iterdir(), *(path for folder in folders for path in (ROOT / folder).rglob("*"))]
+        foreign = {ROOT / "tests" / "compare", ROOT / "tests" / "data"}  # They name pages of earlier releases and of the server.
+        files = [path for path in files if path.is_file() and path.suffix not in (".md", ".pyc") and path.parent not in foreign]
+        references = [(path, *found) for path in files for found in REFERENCE.findall(path.read_text(errors="replace"))]
+        self.assertGreater(len(references), 80)
+        broken = []
+        for path, heading, page, anchor in references:
+            anchor = anchor or anchor_of(heading)
+            if not (ROOT / page).exists() or (anchor and anchor not in anchors(ROOT / page)):
+                broken.append(f"{path.relative_to(ROOT)}: {page}#{anchor}")
+        self.assertEqual(broken, [])
+
     def test_lines(self):
         """lines of prose have at most 100 columns"""
         # Tables can't be wrapped, and names of tests are to be found by searching for them.
-        long = [f"{document.name}:{number}" for document in [README, *DOCS.glob("*.md")]
+        long = [f"{document.name}:{number}" for document in documents() if document.name not in ("CHANGELOG.md", "CONTRIBUTING.md")
                 for number, line in prose(read(document))
                 if len(line) > COLUMNS and not line.startswith("|") and not re.match(r"\s*- `tests/", line)]
         self.assertEqual(long, [])

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The checks behind docs/windows.md, under Wine. `./dev platforms windows` builds build/ and build-windows/ first."""
+"""The checks behind docs/reference.md#windows, under Wine. `./dev platforms windows` builds build/ and build-windows/ first."""
 
 import contextlib
 import json

@@ -49,7 +49,7 @@ def anomalies(counts: Counter[str]) -> dict[str, int]:
 def pause_at_random(processes: list[int], seconds: float) -> None:
     """A pause lasts for a part of a commit, or for several commits.
 
-    None is between 50 and 200 ms. That is the known limit of a delayed acknowledgement (docs/server.md), after which a write
+    None is between 50 and 200 ms. That is the known limit of a delayed acknowledgement (docs/write-safety.md#rare), after which a write
     can be applied twice. A history can't tell that from a fault of the client.
     """
     end = time.monotonic() + seconds

@@ -159,7 +159,7 @@ TEST_CASE("A node that froze after a write arrived does not answer it before it 
 
 TEST_CASE("A frozen node does not report an expired deadline") {
 #ifndef GRPC_ARG_ENABLE_DEADLINE_CHECKS
-  return test::skip("this gRPC's server always ends a call at its deadline: docs/compatibility.md");
+  return test::skip("this gRPC's server always ends a call at its deadline: docs/reference.md#versions-of-grpc");
 #endif
   Fixture on(instant());
   on.cluster.freeze(0);

@@ -170,7 +170,8 @@ class Cluster {
   NORIKV_EXPORT bool restart(std::uint32_t node);
   /// The node accepts connections and requests, and stays silent until `thaw`: held requests are executed then, unless
   /// the client has abandoned them meanwhile. Profile replicated: after `election` others lead its shards, and it thaws
-  /// as a follower. With newer versions of gRPC it still ends requests at their deadline (docs/compatibility.md).
+  /// as a follower. With newer versions of gRPC it still ends requests at their deadline
+  /// (docs/reference.md#versions-of-grpc).
   NORIKV_EXPORT void freeze(std::uint32_t node);
   NORIKV_EXPORT void thaw(std::uint32_t node);
 

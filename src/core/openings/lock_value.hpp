@@ -7,7 +7,8 @@
 
 namespace norikv::core {
 
-/// What the key of the lock for openings holds. Different releases share it, so docs/server.md has its format.
+/// What the key of the lock for openings holds. Different releases share it, so docs/reference.md#the-clients-own-keys
+/// has its format.
 struct LockValue {
   enum class State : std::uint8_t { free, claimed, held };
   State state = State::free;

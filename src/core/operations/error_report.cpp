@@ -211,7 +211,8 @@ void add_ending(Error& error, const ErrorFacts& facts) {
       add(error, verdict.cause, verdict.detail);
       return say("every node is down, so the operation has ended early");
     case Ending::separate_stores:
-      return add(error, ErrorCause::rival_leaders, verdict.detail);
+      add(error, ErrorCause::rival_leaders, verdict.detail);
+      return say("this lasts until set_nodes removes one of the two, or until you create a new client");
     case Ending::queue_full:
       return add_refusal(error, facts.write, "too many writes wait for this shard (the limit per shard)");
     case Ending::would_time_out:

@@ -111,7 +111,7 @@ function(norikv_report_if_second name program item)
     "  ${item}: ${copy_version} ${copy_folder}\n"
     "  through ${our_USER}: ${our_VERSION} ${our_FOLDER}\n"
     "${our_ADVICE}\n"
-    "If you keep their symbols apart, add ${name} to NORIKV_SYSTEM_LIBRARIES (docs/building.md).")
+    "If you keep their symbols apart, add ${name} to NORIKV_SYSTEM_LIBRARIES (docs/reference.md#your-own-libraries-in-cmake).")
 endfunction()
 
 function(norikv_check_copies)

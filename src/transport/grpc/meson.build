@@ -1,10 +1,10 @@
 # The same limits are in sockets.cpp and texts.cpp.
 if grpc_dep.version().version_compare('>=1.87')
   warning(('gRPC @0@ is newer than 1.86, so the client does not watch its sockets: it finds dead connections later and can ' +
-    'not reset them. Prefer the transport h2 (docs/compatibility.md).').format(grpc_dep.version()))
+    'not reset them. Prefer the transport h2 (docs/reference.md#versions-of-grpc).').format(grpc_dep.version()))
 elif grpc_dep.version().version_compare('>=1.56') and grpc_dep.version().version_compare('<1.61')
   warning(('gRPC @0@ does not report the HTTP status of an error page, so a token that a proxy refuses with one is not ' +
-    'renewed. Behind a proxy, prefer the transport h2 (docs/compatibility.md).').format(grpc_dep.version()))
+    'renewed. Behind a proxy, prefer the transport h2 (docs/reference.md#versions-of-grpc).').format(grpc_dep.version()))
 endif
 
 norikv_grpc = static_library('norikv_grpc',

@@ -22,7 +22,7 @@ namespace norikv::simulation {
 
 /// Checks the guarantees of docs/guarantees.md for one client, and that its results and warnings are true. A host
 /// reports only what the users and the network see, so any kind of host can use this class, with or without the checks
-/// of policy. These checks are never relaxed to make a seed pass (docs/simulation.md).
+/// of policy. These checks are never relaxed to make a seed pass (tests/simulation/README.md).
 class Guarantees {
  public:
   Guarantees(const Scenario& scenario, Agenda& agenda, std::size_t client)

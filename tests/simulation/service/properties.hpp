@@ -4,7 +4,7 @@
 
 #include "simulation/service/service.hpp"
 
-// The three properties of docs/simulation.md. Each function throws a `Violation`.
+// The three properties of tests/simulation/README.md. Each function throws a `Violation`.
 namespace norikv::simulation {
 
 /// The load of the service during the trouble.

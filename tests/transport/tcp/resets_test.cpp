@@ -18,7 +18,7 @@ using RequestId = ResetSchedule::RequestId;
 using Urgency = ResetSchedule::Urgency;
 using Ids = std::vector<RequestId>;
 
-/// How long a server may send data after a pause until it answers, as docs/server.md states it.
+/// How long a server may send data after a pause until it answers, as docs/reference.md states it.
 constexpr Duration latest_first_answer = 250ms;
 
 /// Uses a schedule as a transport does, and records the resets.
