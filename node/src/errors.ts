@@ -57,7 +57,7 @@ export class NorikvError extends Error {
   readonly shard: number | null;
   /** The first and the latest requests, at most 16. `console.log(error)` omits this property. */
   readonly attempts: Attempt[];
-  /** The key, if the error concerns one: the string that was passed, or a copy of the bytes. */
+  /** The key, if the error concerns one: the string that was passed, or a copy of the bytes. Logging the error prints it. */
   declare readonly key?: Bytes;
 
   constructor(error: NativeError, options?: { cause?: unknown }) {

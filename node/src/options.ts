@@ -109,8 +109,10 @@ export interface ClientOptions {
    */
   combineWrites?: boolean | undefined;
   /**
-   * While every node is down, calls that were not sent end at once with `UNAVAILABLE`, instead of waiting for their
-   * timeout. Watches and bulk writes still wait. Default false; the URL parameter is `fail_fast`.
+   * While every node is unreachable, calls that were not sent end at once with `UNAVAILABLE`, instead of waiting for
+   * their timeout. A node that is only silent, as behind an HTTP/2 proxy, does not count
+   * (docs/failover.md#when-a-node-is-down). Watches and bulk writes still wait.
+   * Default false; the URL parameter is `fail_fast`.
    */
   failFast?: boolean | undefined;
   /**

@@ -10,7 +10,7 @@ function(norikv_fail reason)
 endfunction()
 
 if(CMAKE_CROSSCOMPILING)
-  message(FATAL_ERROR "norikv: for a cross build, install it with Meson and a cross file, and use find_package (docs/building.md#cmake)")
+  message(FATAL_ERROR "norikv: for a cross build, install it with Meson and a cross file, and use find_package (docs/reference.md#settings-of-a-cmake-project)")
 endif()
 if(WIN32)
   message(FATAL_ERROR "norikv: it can't be built with CMake on Windows. Cross-compile it with Meson and MinGW-w64 (docs/reference.md#windows)")
