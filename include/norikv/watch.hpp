@@ -60,6 +60,9 @@ enum class KeyChange : std::uint8_t {
 /// The observable of `Client::watch` also ends after `KeyChange::rejected`. A subscription keeps the loop alive (see
 /// `Client::ref`).
 ///
+/// `KeyChange::interrupted` takes a few seconds if the server is silent. While nodes answer `not_leader`, it comes only
+/// at the client's timeout.
+///
 /// The server can't push changes, so the client polls the key's leader, one read at a time for all subscriptions of the
 /// key. A new subscription, and the end of a write of this client to the key, cause a poll at once. Each poll
 /// transfers the whole value.
@@ -73,9 +76,10 @@ enum class KeyChange : std::uint8_t {
 /// 128 KiB of them, or one value. Polls of smaller values can add another 128 KiB, so both kinds together can hold
 /// about 256 KiB. While the limit on large values matters, one more get every 2 s measures the round trip.
 ///
-/// After an outage a poll opens its shard as a get does. A client that can't take the lock for that (docs/server.md)
-/// first leaves it to other programs: a key that has been read before waits until a topology view lists its shard, or
-/// for a random time of 5 to 45 s. That time starts again, for up to two minutes, whenever another shard is opened.
+/// After an outage a poll opens its shard as a get does. A client that can't take the lock for that
+/// (docs/reference.md#limits-of-the-lock) first leaves it to other programs: a key that has been read before waits
+/// until a topology view lists its shard, or for a random time of 5 to 45 s. That time starts again, for up to two
+/// minutes, whenever another shard is opened.
 struct KeyEvent {
   KeyChange change = KeyChange::current;
   std::string key{};              ///< Without `ClientOptions::key_prefix`.
