@@ -20,10 +20,6 @@ if node_enabled
   if host_machine.system() != 'darwin' and not for_windows
     node_link_args = ['-Wl,--version-script=' + node_map, '-Wl,--exclude-libs,ALL', '-Wl,-Bsymbolic']
   endif
-  # package.py can strip only the add-on of its own platform.
-  if meson.is_cross_build()
-    node_link_args += '-s'
-  endif
   # A DLL has to name the file that has its imports (windows_libraries.sh). Linked first, it hides the static libuv.
   node_exe_dep = for_windows ? dependency('node-exe', required: get_option('node')) : declare_dependency()
   node_enabled = node_exe_dep.found()

@@ -7,6 +7,7 @@ of their libraries. Its first line names the licences, for package.py.
 
 from __future__ import annotations
 
+import json
 import re
 import subprocess
 import sys
@@ -76,6 +77,13 @@ def notices(subject: str, packages: Iterable[str], libraries: Path) -> str:
         f"\n==== {name} ====\n\n{text}" for text, name in texts.items())
 
 
+def runtime_of_windows(libraries: Path) -> str:
+    """The compiler of windows_libraries.sh brings its own runtime, so Debian's package supplies only the notices."""
+    record = json.loads(next((libraries / "gcc" / "conda-meta").glob("mingw-w64-ucrt-x86_64-crt-git-*.json")).read_text())
+    return (f"\n==== The runtime of MinGW-w64 ====\n\nThe linked runtime is not that of Debian's mingw-w64, whose notices stand above. It is\n"
+            f"conda-forge's build of version {record['version']}, whose source is at https://www.mingw-w64.org.\n")
+
+
 def licenses_in(files: Iterable[Path]) -> list[str]:
     """The licences that those of the files name which `notices` has written."""
     lines = [file.read_text().partition("\n")[0] for file in files if file.name.endswith("LICENSES")]
@@ -86,4 +94,5 @@ if __name__ == "__main__":
     if len(sys.argv) < 2 or sys.argv[2:] not in ([], ["--windows"]):
         sys.exit(__doc__)
     covered = ("The add-on for Windows", WINDOWS_PACKAGES) if sys.argv[2:] else ("Each add-on for Linux (*.node)", ADDON_PACKAGES)
-    Path(sys.argv[1]).write_text(notices(*covered, Path(sys.argv[1]).parent))
+    folder = Path(sys.argv[1]).parent
+    Path(sys.argv[1]).write_text(notices(*covered, folder) + (runtime_of_windows(folder) if sys.argv[2:] else ""))

@@ -39,7 +39,7 @@ class Addon:
     file: Path
     platform: str  # as in Node: linux-x64
     glibc: str | None  # the oldest version that has all its symbols
-    needs_strip: bool = False  # Meson strips those of cross builds when it links them.
+    needs_strip: bool = False  # `./dev node` strips those of cross builds with their own tools.
 
 
 def describe(file: Path, host: str) -> Addon:

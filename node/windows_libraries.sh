@@ -8,8 +8,6 @@ mkdir -p "$1"/{include,lib,pkgconfig}
 cd "$1"
 tool=$PWD/gcc/bin/x86_64-w64-mingw32
 [[ -x $tool-g++ ]] || micromamba create --yes --quiet --prefix "$PWD/gcc" --override-channels --channel conda-forge gxx_impl_win-64=15
-runtime=(gcc/conda-meta/mingw-w64-ucrt-x86_64-crt-git-*.json)
-echo "$(sed -n 's/^ *"version": "\([^"]*\)".*/\1/p' "${runtime[0]}"), as conda-forge has built it" >mingw-w64.version
 
 # describe MODULE VERSION LIBRARIES [FLAGS]
 describe() {
