@@ -46,7 +46,8 @@ TEST_CASE("Operations fail with the words of the warning once two nodes are know
     REQUIRE(operation.failed_with(ErrorCode::unavailable));
     const Error& error = operation.error();
     CHECK((error.cause == ErrorCause::rival_leaders && !error.maybe_applied && error.advice() == Advice::do_not_retry));
-    CHECK(error.message == script.warnings.front().message);
+    CHECK(error.message.starts_with(script.warnings.front().message));
+    CHECK(error.message.contains("lasts until set_nodes"));
   }
 }
 
