@@ -85,8 +85,11 @@ std::vector<const Attempt*> latest_by_node(const std::vector<Attempt>& attempts)
 bool add_unreached(Error& error, const ErrorFacts& facts) {
   if (!is_unanswered(error.code) || facts.has_recovered || waited_for_opening(facts)) return false;
   const std::vector<const Attempt*> latest = latest_by_node(facts.attempts);
-  // An operation can spend all its time behind the attempts of others, and make none that shows anything.
-  if (latest.empty() && facts.outage) {
+  // An operation can spend its time behind the attempts of others, also after its own connection has broken.
+  const auto was_interrupted = [&](const Attempt* attempt) {
+    return attempt->outcome == ErrorCode::unavailable && attempt->cause == ErrorCause::none && !error.maybe_applied;
+  };
+  if (facts.outage && std::ranges::all_of(latest, was_interrupted)) {
     add(error, facts.outage->cause, facts.outage->text);
     return true;
   }

@@ -62,6 +62,13 @@ TEST_CASE("An attempt that the deadline has ended at once does not hide a refuse
   CHECK(report_error(timeout({refused("a:1"), unanswered("a:1", 2s)})).cause == ErrorCause::none);
 }
 
+TEST_CASE("An attempt whose connection broke does not hide the outage that has followed") {
+  ErrorFacts facts = timeout({{"a:1", ErrorCode::unavailable, "Connection reset by peer", 1ms}});
+  facts.outage = Obstacle{ErrorCause::connection_refused, "nothing listens at a:1"};
+  facts.write.may_be_applied = GENERATE(false, true);
+  CHECK((report_error(facts).cause == ErrorCause::connection_refused) == !facts.write.may_be_applied);
+}
+
 TEST_CASE("A refused connection is not the cause once a node has answered") {
   CHECK(report_error(timeout({refused("a:1"), follower("b:1")})).cause == ErrorCause::none);
   ErrorFacts facts = timeout({refused("a:1")});
