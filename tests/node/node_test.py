@@ -69,6 +69,15 @@ def packed_files(app):
     return "the installed package has the command and the licences that were given to it", not missing, f"missing: {missing}"
 
 
+def search_paths(app):
+    """Only `./dev node` makes a package for other machines, and only it adds notices."""
+    if sys.platform != "linux" or not any(file.name == "LICENSES" for file in addon):
+        return []
+    binaries = [file for file in (app / "node_modules" / "norikv" / "dist").iterdir() if file.read_bytes().startswith(b"\x7fELF")]
+    found = [file.name for file in binaries if re.search("RPATH|RUNPATH", subprocess.check_output(["readelf", "-d", file], text=True))]
+    return [("no packaged binary searches a folder of the machine that has built it", bool(binaries) and not found, f"found: {found}")]
+
+
 def types(app):
     """Compiles the programs that use the types."""
     modules = folder / "package" / "node_modules"
@@ -193,7 +202,7 @@ def load_tests(loader, _tests, _pattern):
     with ThreadPoolExecutor(2) as pool:  # one file takes about as long as all others, which mostly wait
         files = pool.map(outcomes, sorted(app.glob("*.test.mjs")))
         checks = [pool.submit(lint), pool.submit(types, app), pool.submit(readme_types, app)]
-    ran = [packed_files(app)] + [check.result() for check in checks] + [outcome for file in files for outcome in file]
+    ran = [packed_files(app), *search_paths(app)] + [check.result() for check in checks] + [outcome for file in files for outcome in file]
     return unittest.TestSuite([*(NodeTest(*outcome) for outcome in ran), loader.loadTestsFromTestCase(Packaging)])
 
 
