@@ -89,7 +89,7 @@ bool add_unreached(Error& error, const ErrorFacts& facts) {
   const auto was_interrupted = [&](const Attempt* attempt) {
     return attempt->outcome == ErrorCode::unavailable && attempt->cause == ErrorCause::none && !error.maybe_applied;
   };
-  if (facts.outage && std::ranges::all_of(latest, was_interrupted)) {
+  if (facts.outage && (latest.empty() || std::ranges::any_of(latest, was_interrupted))) {
     add(error, facts.outage->cause, facts.outage->text);
     return true;
   }

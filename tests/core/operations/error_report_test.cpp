@@ -67,6 +67,8 @@ TEST_CASE("An attempt whose connection broke does not hide the outage that has f
   facts.outage = Obstacle{ErrorCause::connection_refused, "nothing listens at a:1"};
   facts.write.may_be_applied = GENERATE(false, true);
   CHECK((report_error(facts).cause == ErrorCause::connection_refused) == !facts.write.may_be_applied);
+  facts.attempts.push_back(refused("b:1"));
+  CHECK((report_error(facts).cause == ErrorCause::connection_refused) == !facts.write.may_be_applied);
 }
 
 TEST_CASE("A refused connection is not the cause once a node has answered") {
