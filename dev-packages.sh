@@ -57,6 +57,9 @@ protobuf-compiler-grpc|file:/usr/bin/grpc_cpp_plugin
 source_needs='
 dpkg-dev|command:dpkg-source|unpacks source packages, and brings make and perl for OpenSSL
 '
+zstd_needs='
+libzstd-dev|module:libzstd|the static OpenSSL of Debian 13 uses it|zstd
+'
 patchelf_needs='
 patchelf|command:patchelf|removes the folders of the compiler from the package for Node
 '

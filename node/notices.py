@@ -77,6 +77,12 @@ def notices(subject: str, packages: Iterable[str], libraries: Path) -> str:
         f"\n==== {name} ====\n\n{text}" for text, name in texts.items())
 
 
+def linux_packages() -> list[str]:
+    """The static OpenSSL of Debian 13 brings zstd with it."""
+    flags = subprocess.check_output(["pkg-config", "--static", "--libs", "openssl"], text=True)
+    return ADDON_PACKAGES + (["libzstd-dev"] if "zstd" in flags else [])
+
+
 def runtime_of_windows(libraries: Path) -> str:
     """The compiler of windows_libraries.sh brings its own runtime, so Debian's package supplies only the notices."""
     record = json.loads(next((libraries / "gcc" / "conda-meta").glob("mingw-w64-ucrt-x86_64-crt-git-*.json")).read_text())
@@ -93,6 +99,6 @@ def licenses_in(files: Iterable[Path]) -> list[str]:
 if __name__ == "__main__":
     if len(sys.argv) < 2 or sys.argv[2:] not in ([], ["--windows"]):
         sys.exit(__doc__)
-    covered = ("The add-on for Windows", WINDOWS_PACKAGES) if sys.argv[2:] else ("Each add-on for Linux (*.node)", ADDON_PACKAGES)
+    covered = ("The add-on for Windows", WINDOWS_PACKAGES) if sys.argv[2:] else ("Each add-on for Linux (*.node)", linux_packages())
     folder = Path(sys.argv[1]).parent
     Path(sys.argv[1]).write_text(notices(*covered, folder) + (runtime_of_windows(folder) if sys.argv[2:] else ""))

@@ -24,7 +24,7 @@ echo "as $(id -un) on $(. /etc/os-release && echo "$PRETTY_NAME")"
 bash -ex ../readme-commands
 grep '^C++ compiler for the host machine: .* 16\.' build/dev-logs/setup.log
 ./dev cli --version
-sudo apt-get install -qq --no-install-recommends cmake dpkg-dev >/dev/null
+sudo apt-get install -qq --no-install-recommends cmake dpkg-dev libzstd-dev >/dev/null
 node/static_libraries.sh build-node/libraries >build/dev-logs/static-libraries.log
 python3 node/command/link.py build build-node/libraries build-node/norikv
 build-node/norikv --version
