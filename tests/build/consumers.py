@@ -17,6 +17,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 CONSUMERS = ROOT / "tests" / "build" / "consumers"
 sys.path.insert(0, str(ROOT / "tests" / "support"))
+import compilers  # noqa: E402
 import report  # noqa: E402
 
 # The wrap file that a user would write, but with a local source.
@@ -74,7 +75,7 @@ class Consumers(unittest.TestCase):
         words = run("pkg-config", "--cflags", "--libs", "norikv", **self.pkg_config).split()
         self.assertFalse([w for w in words if "grpc" in w or "protobuf" in w], "users of the shared library need no gRPC")
         program = self.folder / "by_hand"
-        run("c++", "-std=c++20", CONSUMERS / "uses_norikv.cpp", "-o", program, *words)
+        run(*compilers.command("c++"), "-std=c++20", CONSUMERS / "uses_norikv.cpp", "-o", program, *words)
         self.assertIn("version 1", run(program, LD_LIBRARY_PATH=self.libdir))
 
     @unittest.skipUnless(shutil.which("cmake"), "there is no cmake")

@@ -12,6 +12,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "support"))
+import compilers  # noqa: E402
 import report  # noqa: E402
 
 FLAGS = ["-std=c++20", "-fno-exceptions", "-fno-rtti", "-Wall", "-Wextra", "-Wshadow", "-Wpedantic", "-Werror", "-fsyntax-only", "-x", "c++"]
@@ -51,8 +52,8 @@ def if_there(header, source):
 
 
 def compile_alone(compiler, source, *flags):
-    return subprocess.run([compiler, *FLAGS, *flags, f"-I{ROOT / 'include'}", *include_paths, "-"], input=source,
-                          capture_output=True, text=True)
+    return subprocess.run([*compilers.command(compiler), *FLAGS, *flags, f"-I{ROOT / 'include'}", *include_paths, "-"],
+                          input=source, capture_output=True, text=True)
 
 
 def literals_with_names() -> list[str]:
