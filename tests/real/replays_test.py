@@ -23,8 +23,8 @@ class Replays(Case):
         self.assertEqual(self.start(NORIKV, "warm", "--url", self.url).wait(PATIENCE), 0)
 
     def start(self, *command):
-        process = self.use(subprocess.Popen(list(map(str, command)), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                                            env=environment()))
+        process = self.use(subprocess.Popen(list(map(str, command)), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                            stderr=subprocess.STDOUT, text=True, env=environment()))
         self.addCleanup(process.kill)
         return process
 
@@ -92,6 +92,25 @@ class Replays(Case):
                     time.sleep(SLOW_REPLAY)
                 command.wait(PATIENCE)
                 self.check_no_replay_was_cancelled()
+
+    def test_last_line(self) -> None:
+        """the last line on stderr is the failure or the summary, even after the note that explains the wait"""
+        self.server.do("restart")
+        with self.server.slow_opening(1):
+            command = self.start(NORIKV, "get", SLOW_KEY, "--json", "--timeout", "1s", "--url", self.url)
+            self.assertTrue(any("waiting for the server to open a shard" in line for line in command.stdout))
+        self.assertRegex(command.stdout.read(), r'^{"error":.*"exit_code":3.*}\n$')
+
+        # The command reads only another shard, and begins to open the slow one after 10 s.
+        self.server.do("restart")
+        with self.server.slow_opening(1):
+            command = self.start(NORIKV, "get", "--keys", "-", "--url", self.url)
+            print(OTHER_KEY, file=command.stdin, flush=True)
+            self.await_replay()
+            command.stdin.close()
+            self.assertTrue(any("waiting for the server to open a shard" in line for line in command.stdout))
+        self.assertRegex(command.stdout.read(), r"^norikv: read 1 key .*: 1 missing\n$")
+        self.assertEqual(command.wait(PATIENCE), 1)
 
     def test_signals(self):
         """at a signal the command says what it waits for, and only a second one ends it before the replay"""

@@ -191,7 +191,7 @@ Examples:
 
 inline constexpr const char* warm_more =
     R"(For start scripts: NoriKV 0.1.0 can lose data if two programs open a shard at the same moment, and
-only this library, since 0.10, takes a lock for that. So run this before others can reach the server,
+only this library takes a lock for that. So run this before others can reach the server,
 as docs/deployment.md shows. Each open shard reserves 256 MiB of the server's disk; the sum
 is printed first, on stderr. It waits for all nodes, and writes nothing but the lock.
 

@@ -109,7 +109,7 @@ Outcome<void> run(const GetMany& get, Format format) {
                           grouped(missing)),
               JsonObject{}.number("read", done).number("missing", missing).raw("seconds", seconds_text(work.passed())));
         }
-        if (read && missing > 0) read = tl::unexpected(Failure{ExitCode::refused, "not_found", ""});
+        if (read && missing > 0) read = tl::unexpected(work.told_failure("not_found"));
         return read;
       });
 }

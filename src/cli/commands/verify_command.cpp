@@ -63,7 +63,7 @@ Outcome<void> compare(const Verify& verify, Client& client, EntryFile& input, Wo
                         pace_text(compared, work.passed()), grouped(missing), grouped(different)),
             json.raw("seconds", seconds_text(work.passed())));
   if (!read || missing + different == 0) return read;
-  return tl::unexpected(Failure{ExitCode::refused, "different", ""});
+  return tl::unexpected(work.told_failure("different"));
 }
 
 }  // namespace

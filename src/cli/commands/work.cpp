@@ -75,7 +75,12 @@ void Work::print(std::string_view bytes) {
 void Work::tell(std::string_view text, const JsonObject& json) {
   print_warnings();
   hide_bar();
-  write_stderr(prints_json() ? json.str() : "norikv: " + one_line(text));
+  last_told_ = prints_json() ? json.str() : "norikv: " + one_line(text);
+  write_stderr(last_told_);
+}
+
+Failure Work::told_failure(std::string name) const {
+  return {.exit_code = ExitCode::refused, .name = std::move(name), .message = "", .last_line = last_told_};
 }
 
 void Work::print_warnings() {

@@ -56,6 +56,8 @@ class Work {
   void tell(std::string_view text, const JsonObject& json);
   void tell(std::string_view note) { tell(note, JsonObject{}.text("note", note)); }
   void warn(const std::string& text) { tell("warning: " + text); }
+  /// Exit code 1, for problems that the command has already told.
+  [[nodiscard]] Failure told_failure(std::string name) const;
   [[nodiscard]] bool prints_json() const { return format_ == Format::json; }
 
   /// Called by each `draw`, whether or not the bar is due.
@@ -71,6 +73,7 @@ class Work {
   const Format format_;
   Stop stop_{Stop::Hangup::stops};
   std::optional<Warnings> warnings_;
+  std::string last_told_;
   std::string label_;
   std::function<Progress()> progress_;
   TimePoint started_ = TimePoint::clock::now();
