@@ -18,6 +18,7 @@
 #include <fstream>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -244,6 +245,21 @@ double resident() {
   return pages * static_cast<double>(sysconf(_SC_PAGESIZE));
 }
 
+/// A client sends no further request to a shard until that has answered the first.
+void read_each_shard(Client& client, uv_loop_t& loop, std::uint32_t shards) {
+  std::set<std::uint32_t> asked;
+  std::uint32_t answered = 0;
+  for (int number = 0; asked.size() < shards; ++number) {
+    const std::string key = std::to_string(number);
+    if (!asked.insert(shard_of(key, shards)).second) continue;
+    client.get(key, [&](const auto& entry) {
+      if (!entry) give_up(entry.error().describe());
+      ++answered;
+    });
+  }
+  while (answered < shards) uv_run(&loop, UV_RUN_ONCE);
+}
+
 /// Measures the memory of a client, of each connected node and of each get in flight.
 void memory(TransportKind transport, std::size_t operations, std::string_view ports) {
   const auto run = [](uv_loop_t& loop, double duration) { static_cast<void>(longest_iteration(loop, duration)); };
@@ -251,6 +267,9 @@ void memory(TransportKind transport, std::size_t operations, std::string_view po
   ClientOptions options = options_for({nodes.front()}, 1024);
   options.connection.transport = transport;
   options.timeout = 60s;
+  // The reply server can neither keep the lock for opening shards nor prove their number.
+  options.writes.confirm = Confirm::never;
+  options.pin_shards = true;
   // Warm up, to exclude the libraries' one-time allocations.
   with_client(options, [&](Client&, uv_loop_t& loop) { run(loop, 0.3); });
   const auto none = bench::bytes_held();
@@ -261,12 +280,15 @@ void memory(TransportKind transport, std::size_t operations, std::string_view po
     if (auto set = client.set_nodes(nodes); !set) give_up(set.error().describe());
     run(loop, 1.5);
     const auto all = bench::bytes_held();
+    read_each_shard(client, loop, *options.total_shards);
+    const std::uint64_t attempts_before = client.stats().attempts;
     std::size_t ended = 0;
     std::vector<Operation> pending;
     for (std::size_t i = 0; i < operations; ++i)
-      pending.push_back(client.get("key-" + std::to_string(100'000 + i), [&](auto) { ++ended; }));
+      pending.push_back(client.get("unanswered" + std::to_string(i), [&](auto) { ++ended; }));
     run(loop, 0.7);
     if (ended != 0) give_up("a silent server has answered");
+    if (client.stats().attempts < attempts_before + operations) give_up("not all gets are in flight");
     const auto in_flight = bench::bytes_held();
     const double resident_then = resident();
     for (Operation& operation : pending) operation.cancel();
