@@ -280,6 +280,7 @@ void memory(TransportKind transport, std::size_t operations, std::string_view po
     if (auto set = client.set_nodes(nodes); !set) give_up(set.error().describe());
     run(loop, 1.5);
     const auto all = bench::bytes_held();
+    // The memory that these reads leave allocated counts for the gets in flight, which use it again.
     read_each_shard(client, loop, *options.total_shards);
     const std::uint64_t attempts_before = client.stats().attempts;
     std::size_t ended = 0;
