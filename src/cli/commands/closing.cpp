@@ -4,7 +4,6 @@
 
 #include "cli/commands/client_access.hpp"
 #include "cli/commands/connect.hpp"
-#include "cli/output/output.hpp"
 
 namespace norikv::cli {
 namespace {
@@ -12,8 +11,7 @@ namespace {
 /// A new shard opens in less time, and needs no explanation.
 constexpr Duration longest_silent_wait = std::chrono::seconds{1};
 
-/// Returns whether it has printed a note that explains the wait.
-bool close_and_wait(Client& client, const Stop& stop, Format format) {
+void close_and_wait(Client& client, const Stop& stop, Format format) {
   const std::future<void> closed = detail::CommandAccess::close_after_turn(client);
   const TimePoint explain_at = TimePoint::clock::now() + longest_silent_wait;
   bool has_ended_turn = false;
@@ -29,22 +27,13 @@ bool close_and_wait(Client& client, const Stop& stop, Format format) {
         "ends the command sooner",
         format);
   } while (closed.wait_for(signal_check_interval) != std::future_status::ready);
-  return has_explained;
 }
 
 }  // namespace
 
 Outcome<void> close_client(Client& client, const Stop& stop, Outcome<void> outcome, Format format) {
   if (!outcome) print_failure(outcome.error(), format);
-  const bool has_printed_note = close_and_wait(client, stop, format);
-  if (outcome) return outcome;
-  Failure& failure = outcome.error();
-  // Scripts read the failure from the last line on stderr.
-  if (has_printed_note) {
-    print_failure(failure, format);
-    if (!failure.last_line.empty()) write_stderr(failure.last_line);
-  }
-  failure.message.clear();
+  close_and_wait(client, stop, format);
   return outcome;
 }
 

@@ -80,7 +80,7 @@ void Work::tell(std::string_view text, const JsonObject& json) {
 }
 
 Failure Work::told_failure(std::string name) const {
-  return {.exit_code = ExitCode::refused, .name = std::move(name), .message = "", .last_line = last_told_};
+  return {.exit_code = ExitCode::refused, .name = std::move(name), .message = "", .told_line = last_told_};
 }
 
 void Work::print_warnings() {
@@ -100,9 +100,10 @@ void write_note(const std::string& note, Format format) {
 }
 
 void print_failure(const Failure& failure, Format format) {
-  // A reader that has closed the pipe needs no message; some commands have already printed their problems.
-  if (failure.name != "broken_pipe" && !failure.message.empty())
-    write_stderr(format == Format::json ? to_json(failure) : to_line(failure));
+  // A reader that has closed the pipe needs no message.
+  if (failure.name == "broken_pipe") return;
+  if (!failure.message.empty()) return end_stderr_with(format == Format::json ? to_json(failure) : to_line(failure));
+  if (!failure.told_line.empty()) end_stderr_with(failure.told_line);
 }
 
 Failure interruption() { return {ExitCode::other, "interrupted", "interrupted"}; }

@@ -88,6 +88,7 @@ class Work {
 /// Like `Work::tell`, for a command that shows no bar yet.
 void write_note(const std::string& note, Format format);
 
+/// Makes the failure the last line on stderr, where scripts read it.
 void print_failure(const Failure& failure, Format format);
 
 [[nodiscard]] Failure interruption();

@@ -28,7 +28,7 @@ struct Failure {
   std::string name;  ///< For machines: "usage", "input", "io", "interrupted" and others, or the name of an `ErrorCode`.
   std::string message;           ///< For people: what is wrong and what to do. Empty if it was already printed.
   std::optional<Error> error{};  ///< The client's error, if any.
-  std::string last_line{};       ///< The last line on stderr, if the command has printed that instead of a message.
+  std::string told_line{};       ///< The line on stderr that the command has printed instead of a message.
 };
 
 template <class T>

@@ -42,7 +42,9 @@ void open_missing_streams() {
   }
 }
 
-bool progress_is_wanted = true;  // only the main thread uses it
+// Only the main thread uses these.
+bool progress_is_wanted = true;
+std::string last_line;
 
 /// A job in the background would draw over the shell's prompt.
 bool may_show_progress() {
@@ -71,7 +73,14 @@ Outcome<void> write_stdout(std::string_view bytes) {
   return {};
 }
 
-void write_stderr(std::string_view line) { (void)write_all(STDERR_FILENO, fmt::format("{}\n", line)); }
+void write_stderr(std::string_view line) {
+  last_line = line;
+  (void)write_all(STDERR_FILENO, last_line + '\n');
+}
+
+void end_stderr_with(std::string_view line) {
+  if (line != last_line) write_stderr(line);
+}
 
 void turn_progress_off() { progress_is_wanted = false; }
 

@@ -16,8 +16,10 @@ void prepare_streams();
 
 /// Fails with the system's error message. A stop signal may interrupt the write.
 [[nodiscard]] Outcome<void> write_stdout(std::string_view bytes);
-/// One line. A failure is ignored.
+/// Writes one line, and ignores a failure. Only the main thread may call it.
 void write_stderr(std::string_view line);
+/// Like `write_stderr`, but does nothing if that is already the last line.
+void end_stderr_with(std::string_view line);
 
 /// For --no-progress.
 void turn_progress_off();
