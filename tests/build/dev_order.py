@@ -24,7 +24,7 @@ class Order(ParentProject):
         self.hide_programs("apt-get")
         self.hide_modules("libllhttp")
         self.hide_headers("http_parser.h")
-        self.write("programs/c++", Path(os.environ.pop("CXX")).read_text().replace("exec c++", f"exec {shutil.which('c++', path=os.defpath)}"))
+        self.write("programs/c++", Path(os.environ.pop("CXX")).read_text().replace(" c++ ", f" {shutil.which('c++', path=os.defpath)} "))
         (skipped,) = self.http_tests()
         self.assertRegex(run(*skipped, fails=True), "^skipped: not built: .*needs llhttp or http-parser")
         install()

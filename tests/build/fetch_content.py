@@ -4,12 +4,14 @@
 import json
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import tempfile
 import unittest
 from pathlib import Path
 
+from parent_project import CXX
 from without_grpc import ROOT, make_repository, report, run
 
 CONSUMERS = ROOT / "tests" / "build" / "consumers"
@@ -50,7 +52,7 @@ class Configured(Project):
     def setUpClass(cls):
         super().setUpClass()
         cls.compiler = cls.folder / "users-compiler"
-        cls.compiler.write_text('#!/bin/sh\nexec c++ "$@"\n')
+        cls.compiler.write_text(f'#!/bin/sh\nexec {shlex.join(CXX)} "$@"\n')
         cls.compiler.chmod(0o755)
         cls.options = ["-GNinja", f"-DCMAKE_CXX_COMPILER={cls.compiler}", "-DCMAKE_BUILD_TYPE=MinSizeRel", "-DNORIKV_GRPC=OFF",
                        "-DCMAKE_CXX_FLAGS=-DUSERS_FLAG -Werror -fno-exceptions -std=c++17"]

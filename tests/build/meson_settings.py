@@ -235,7 +235,7 @@ class Compiled(MesonParent):
     def test_fast_math(self) -> None:
         """a parent's fast math causes no warning, and changes no key's shard"""
         for compiler, flag in itertools.product(COMPILERS, ("-ffast-math", "-Ofast")):
-            self.build = self.folder / f"build-{compiler}{flag}"
+            self.build = self.folder / f"build-{Path(compiler).name}{flag}"
             os.environ["CXX"] = compiler
             self.configure(defaults="buildtype=release", before=f"add_global_arguments('{flag}', language: 'cpp')")
             self.check_rounding(self.build)

@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shlex
 import shutil
 import sys
 import tempfile
@@ -13,7 +14,11 @@ from unittest import mock
 
 from without_grpc import ROOT, run
 
-COMPILERS = [name for name in ("g++", "clang++-22") if shutil.which(name)] or ["c++"]
+sys.path.insert(0, str(ROOT / "tests" / "support"))
+import compilers  # noqa: E402
+
+CXX = compilers.command("c++")
+COMPILERS = [name for name in (compilers.command("g++")[-1], "clang++-22") if shutil.which(name)] or ["c++"]
 JUMP = """#include <cstdio>
 #include <string>
 #include <norikv/routing.hpp>
@@ -98,10 +103,10 @@ class ParentProject(unittest.TestCase):
 
     def hide_headers(self, *names: str) -> None:
         """Makes CXX a compiler that lacks these entries of /usr/include."""
-        places = re.findall(r"^ (/\S+)$", run("c++", "-xc++", "-E", "-v", os.devnull), re.MULTILINE)
+        places = re.findall(r"^ (/\S+)$", run(*CXX, "-xc++", "-E", "-v", os.devnull), re.MULTILINE)
         places[places.index("/usr/include")] = self.mirror("headers", "/usr/include", names)
         flags = " ".join(f"-idirafter {place}" for place in places)
-        os.environ["CXX"] = str(self.write("compiler", f'#!/bin/sh\nexec c++ -nostdinc {flags} "$@"\n'))
+        os.environ["CXX"] = str(self.write("compiler", f'#!/bin/sh\nexec {shlex.join(CXX)} -nostdinc {flags} "$@"\n'))
 
     def unpack_expected(self, subprojects: Path) -> None:
         """Provides our wrap of tl-expected without a download, by using the system's header."""
@@ -130,7 +135,7 @@ class ParentProject(unittest.TestCase):
         self.assertNotIn("warning:", run("ninja", "-C", build, unit))
         source = self.write("jump.cpp", JUMP)
         # The unit's other functions need the rest of the library, but the program does not call them.
-        run("c++", "-std=c++20", f"-I{ROOT / 'include'}", source, build / unit, "-static", "-Wl,--unresolved-symbols=ignore-all",
+        run(*CXX, "-std=c++20", f"-I{ROOT / 'include'}", source, build / unit, "-static", "-Wl,--unresolved-symbols=ignore-all",
             "-o", self.folder / "jump")
         vectors = re.findall(r"^\w+ (\d+) (\d+) (\d+)", (ROOT / "tests" / "data" / "rounding_vectors.txt").read_text(), re.MULTILINE)
         self.assertEqual(len(vectors), 6)
@@ -143,7 +148,7 @@ class ParentProject(unittest.TestCase):
         self.assertIn(f"{self.prefix}/lib/libgrpc.a", libraries)
         self.assertNotIn("libssl.a", self.link_command())
         source = self.write("grpc.cpp", "#include <grpc/grpc.h>\nint main() { grpc_init(); grpc_shutdown_blocking(); }\n")
-        run("c++", source, *libraries, "-o", self.folder / "grpc")
+        run(*CXX, source, *libraries, "-o", self.folder / "grpc")
         run(self.folder / "grpc")
 
 
