@@ -7,6 +7,7 @@ import sys
 import time
 
 from programs import BUILD, NORIKV, PATIENCE, ROOT, Case, client, environment, main, real_server, wait_until
+from proxies import TOKEN, Nginx
 
 # With 4 shards. The replay of shard 1 is the slow one.
 SLOW_KEY, OTHER_KEY = "norikv-client/open/1852569", "norikv-client/open/3552498"
@@ -111,6 +112,20 @@ class Replays(Case):
             self.assertTrue(any("waiting for the server to open a shard" in line for line in command.stdout))
         self.assertRegex(command.stdout.read(), r"^norikv: read 1 key .*: 1 missing\n$")
         self.assertEqual(command.wait(PATIENCE), 1)
+
+    def test_last_line_after_warning(self) -> None:
+        """the failure is also the last line if the client, which can't write the lock, warns while it closes"""
+        proxy = self.use(Nginx(self.server, {"location / {": "location /norikv.v1.Kv/Put { return 404; } location / {"}))
+        files = proxy.credentials
+        options = ["--url", f"norikvs://{proxy.address}", "--token", TOKEN, "--tls-ca", files["ca"],
+                   "--tls-cert", files["certificate"], "--tls-key", files["key"]]
+        self.server.do("restart")
+        with self.server.slow_opening(1):
+            command = self.start(NORIKV, "get", SLOW_KEY, SLOW_KEY, "--json", *options)
+            self.await_replay()
+            command.send_signal(signal.SIGTERM)
+            self.assertTrue(any("waiting for the server to open a shard" in line for line in command.stdout))
+        self.assertRegex(command.stdout.read(), r'"opening_without_lock".*\n{"error":"interrupted".*}\n$')
 
     def test_signals(self):
         """at a signal the command says what it waits for, and only a second one ends it before the replay"""
