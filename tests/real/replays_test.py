@@ -113,6 +113,16 @@ class Replays(Case):
         self.assertRegex(command.stdout.read(), r"^norikv: read 1 key .*: 1 missing\n$")
         self.assertEqual(command.wait(PATIENCE), 1)
 
+    def test_last_line_after_signal(self) -> None:
+        """the failure is also the last line if the command ends by a signal that it got during the wait"""
+        self.server.do("restart")
+        with self.server.slow_opening(1):
+            command = self.start(NORIKV, "get", SLOW_KEY, "--json", "--timeout", "1s", "--url", self.url)
+            self.assertTrue(any("waiting for the server to open a shard" in line for line in command.stdout))
+            command.send_signal(signal.SIGTERM)
+        self.assertRegex(command.stdout.read(), r'^{"error":.*"exit_code":3.*}\n$')
+        self.assertEqual(command.wait(PATIENCE), -signal.SIGTERM)
+
     def test_last_line_after_warning(self) -> None:
         """the failure is also the last line if the client, which can't write the lock, warns while it closes"""
         proxy = self.use(Nginx(self.server, {"location / {": "location /norikv.v1.Kv/Put { return 404; } location / {"}))

@@ -47,6 +47,8 @@ Outcome<void> with_client(const Target& target, ClientOptions options, Format fo
     if (Outcome<void> used = use(*client, stop); !used) throw std::move(used.error());
   });
   outcome = close_client(*client, stop, stop.requested() ? Outcome<void>{} : std::move(outcome), format);
+  // After a signal, `main` does not get to repeat the failure.
+  if (!outcome) print_failure(outcome.error(), format);
   stop.terminate_if_requested();
   return outcome;
 }
