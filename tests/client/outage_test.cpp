@@ -42,6 +42,9 @@ TEST_CASE("With fail_fast, calls to a stopped or frozen node send nothing, and t
   fault.heal();
   REQUIRE(guest.loop().run_until([&] { return has_health(NodeHealth::up); }));
   CHECK(guest.get("key").value().value().value == "before");
+  CAPTURE(log);
+  // The end of a stream that was tried during the outage can arrive after the node's first answer.
+  if (log.size() == 3 && log[2].starts_with("topology stream of " + proxy.address() + ": backing_off")) log.pop_back();
   REQUIRE(log.size() == 2);
   CHECK(log[0].starts_with(proxy.address() + " is unreachable: "));
   CHECK(log[1] == proxy.address() + " is reachable again");
