@@ -100,7 +100,9 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
   }
   if (const auto report = streams_.on_end(*node, end, topology_.cluster().health(*node), now))
     topology_.on_health(*node, report->health, report->cause, now);
-  const bool is_refused = streams_.is(*node, ConnectionState::connecting) && !streams_.may_be_from_outage(*node, end) &&
+  // After an outage the node can answer requests before a stream's failure to connect arrives, or on another
+  // connection.
+  const bool is_refused = end.sent != Sent::not_sent && streams_.is(*node, ConnectionState::connecting) &&
                           topology_.cluster().health(*node) == NodeHealth::up;
   if (is_refused) {
     topology_.on_no_stream(*node, now);

@@ -45,7 +45,7 @@ void Session::on_outage_end(const std::string& address, TimePoint now) {
   outages_.erase(node);
   topology_.on_outage_end(node, now);
   calls_.allow_trial(node, now);
-  streams_.on_outage_end(node, now);
+  streams_.end_backoff(node, now);
   resume_connection_waiters();
   run(now);
 }

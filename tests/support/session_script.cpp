@@ -297,11 +297,11 @@ void Script::show(std::size_t node, const wire::View& view) {
   settle();
 }
 
-void Script::end_stream(std::size_t node, int code, std::string text, core::Incident incident) {
+void Script::end_stream(std::size_t node, int code, std::string text, core::Incident incident, core::Sent sent) {
   REQUIRE(streaming(node));
   const core::WatchId id = streams_.at(node);
   streams_.erase(node);
-  session_.on_stream_end({id, code, std::move(text), incident}, now_);
+  session_.on_stream_end({id, code, std::move(text), incident, 0, sent}, now_);
   settle();
 }
 

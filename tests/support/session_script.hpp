@@ -286,7 +286,8 @@ class Script {
   void claims(std::size_t node, std::vector<std::uint32_t> leads, std::vector<std::uint32_t> follows = {}) {
     show(node, view_of(node, ++epoch_, std::move(leads), std::move(follows)));
   }
-  void end_stream(std::size_t node, int code = 14, std::string text = "connection reset", core::Incident incident = {});
+  void end_stream(std::size_t node, int code = 14, std::string text = "connection reset", core::Incident incident = {},
+                  core::Sent sent = core::Sent::unknown);
   /// Ends all streams the session has cancelled.
   void end_cancelled_streams();
   [[nodiscard]] std::size_t open_streams() const { return streams_.size() + cancelled_streams_.size(); }

@@ -31,7 +31,9 @@ TEST_CASE("incident: a refused connection is reported for a call and for a strea
   CAPTURE(kind.name, reply.message);
   CHECK(reply.incident == Incident::connection_refused);
   CHECK(reply.message.starts_with("No connection to " + refusing.address() + ": "));
-  CHECK(client.end_of(client.watch(refusing.address())).incident == Incident::connection_refused);
+  const core::StreamEnd end = client.end_of(client.watch(refusing.address()));
+  CHECK(end.incident == Incident::connection_refused);
+  CHECK(end.sent == core::Sent::not_sent);
 }
 
 TEST_CASE("incident: a connection that is accepted and closed was not refused") {

@@ -48,6 +48,7 @@ TEST_CASE("an answer without grpc-status is a proxy's, and its message names sta
     CHECK(reply.message.size() <= 200);  // what an error quotes
     const core::WatchId stream = client.watch(proxy.address());
     const core::StreamEnd end = client.end_of(stream);
+    CHECK(end.sent == core::Sent::unknown);
     CHECK(end.status == row.status);
     CHECK(end.http_status == row.http_status);
     CHECK(end.message == reply.message);

@@ -74,6 +74,7 @@ TEST_CASE("a stream that the server refuses ends with its code and text") {
   const core::StreamEnd end = client.end_of(client.watch(server.address()));
   CHECK(end.status == internal);
   CHECK(end.message == "Cluster view not available");
+  CHECK(end.sent == core::Sent::unknown);
 }
 
 TEST_CASE("an invalid ClusterView ends the stream with INTERNAL, and the server notices") {

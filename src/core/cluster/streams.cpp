@@ -16,12 +16,6 @@ constexpr Duration silence_step = std::chrono::milliseconds{200};
 // The first view follows the first answer closely, unless a proxy passes requests and holds streams back.
 constexpr Duration longest_wait_for_view = std::chrono::milliseconds{250};
 
-/// Any other status comes from the node or its proxy, which may well accept requests.
-bool is_unreachable(const StreamEnd& end) {
-  return end.status == grpc_status::unavailable || end.status == grpc_status::deadline_exceeded ||
-         end.status == grpc_status::cancelled;
-}
-
 }  // namespace
 
 void Streams::add(std::size_t node, std::string address, TimePoint now) {
@@ -93,7 +87,6 @@ void Streams::open(std::size_t node, Metadata metadata, std::uint64_t token) {
   Stream& stream = *streams_[node];
   if (std::exchange(stream.opened_before, true)) env_.counters.cluster.stream_reconnects.add();
   stream.token = token;
-  stream.predates_connection = false;
   stream.id = WatchId{next_id_++};
   env_.out.actions.emplace_back(StartWatch{*stream.id, stream.address, std::move(metadata)});
 }
@@ -149,16 +142,6 @@ void Streams::on_answer(std::size_t node, NodeHealth health, TimePoint now) {
   if (health != NodeHealth::up && is_opening && !stream.last_view) stream.first_view_due = now + longest_wait_for_view;
 }
 
-void Streams::on_outage_end(std::size_t node, TimePoint now) {
-  if (!has(node)) return;
-  streams_[node]->predates_connection = true;
-  end_backoff(node, now);
-}
-
-bool Streams::may_be_from_outage(std::size_t node, const StreamEnd& end) const {
-  return streams_[node]->predates_connection && is_unreachable(end);
-}
-
 std::optional<Streams::Report> Streams::on_timer(std::size_t node, NodeHealth health, TimePoint now) {
   Stream& stream = *streams_[node];
   const bool has_paused = now - stream.due > Outages::shortest_pause;
@@ -210,8 +193,10 @@ std::optional<Streams::Report> Streams::on_end(std::size_t node, const StreamEnd
   if (end.status == grpc_status::unauthenticated) stream.refused_token = stream.token;
   const bool has_answered = stream.answered > std::exchange(stream.ended, now);
 
-  if (!is_unreachable(end))
-    return Report{NodeHealth::up, stream.address + " refuses its topology stream: " + stream.error};
+  // Any other status comes from the node or its proxy, which may well accept requests.
+  const bool unreachable = end.status == grpc_status::unavailable || end.status == grpc_status::deadline_exceeded ||
+                           end.status == grpc_status::cancelled;
+  if (!unreachable) return Report{NodeHealth::up, stream.address + " refuses its topology stream: " + stream.error};
   // A node may answer requests behind a proxy that lets no stream through.
   const bool again = stream.op.failures() > 0;
   if (health == NodeHealth::down || (again && has_answered)) return std::nullopt;

@@ -70,11 +70,6 @@ class Streams {
   void end_backoff(std::size_t node, TimePoint now) {
     if (is(node, ConnectionState::backing_off)) env_.timers.bring_forward(streams_[node]->timer, now);
   }
-  /// The transport has a connection to the node again.
-  void on_outage_end(std::size_t node, TimePoint now);
-  /// Whether the stream may have failed during an outage that is over: the transport does not order those two reports.
-  /// Such an end does not show that the node refuses streams.
-  [[nodiscard]] bool may_be_from_outage(std::size_t node, const StreamEnd& end) const;
   [[nodiscard]] std::optional<Report> on_timer(std::size_t node, NodeHealth health, TimePoint now);
   /// A node with a silent stream is down after twice `ConnectionOptions::silence` without a view or an answer, but not
   /// before a new stream has been tried. Once the stream is silent, pauses of the loop do not count, so the silence is
@@ -105,7 +100,6 @@ class Streams {
     TimerId timer{};
     TimePoint due{};  // of the timer
     bool opened_before = false;
-    bool predates_connection = false;
     std::optional<TimePoint> last_view{};
     std::optional<TimePoint> first_view_due{};
     bool awaits_token = false;

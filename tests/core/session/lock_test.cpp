@@ -104,32 +104,18 @@ TEST_CASE("A proxy's denials of the lock do not make a node that is down look as
 }
 
 // The client would otherwise trust its number of shards, and with a wrong one could open a shard without the lock.
-TEST_CASE("A stream that has found no connection does not count as refused if its end arrives after the outage") {
+TEST_CASE("A stream that has found no connection does not count as refused, although the node answers requests") {
   Locking script;
-  const auto await_stream = [&] {
-    while (!script.streaming(0)) script.wait(10ms);
-  };
-  const auto answer_a_get = [&] {
-    script.get(0);
-    for (const OnWire& request : script.unanswered()) script.answer(request, missing());
-  };
   script.claims(0, {0});
   script.end_stream(0);
-  script.begin_outage(0);
-  await_stream();
+  while (!script.streaming(0)) script.wait(10ms);
   script.wait(1ms);
-  script.end_outage(0);
-  answer_a_get();
+  script.get(0);
+  for (const OnWire& request : script.unanswered()) script.answer(request, missing());
 
-  const bool is_denied = GENERATE(false, true);
-  script.end_stream(0, is_denied ? 7 : 14, "failed");
-  CHECK(script.session().shard_knowledge().lacks_stream(0) == is_denied);
-
-  // The next stream has a connection, so the same end shows a proxy that lets no stream through.
-  await_stream();
-  answer_a_get();
-  script.end_stream(0);
-  CHECK(script.session().shard_knowledge().lacks_stream(0));
+  const core::Sent sent = GENERATE(core::Sent::not_sent, core::Sent::unknown);
+  script.end_stream(0, 14, "failed", core::Incident::none, sent);
+  CHECK(script.session().shard_knowledge().lacks_stream(0) == (sent == core::Sent::unknown));
 }
 
 TEST_CASE("A client warns once of openings without the lock, and again after the lock has worked or after a restart") {
