@@ -105,8 +105,8 @@ class EventLoop {
   /// [loop thread, inside `on_turn`] The turn that is running. Empty unless turns are measured.
   [[nodiscard]] const Turn& turn() const noexcept;
 
-  /// [loop thread] Counts completed batches. A batch is all tasks that were queued when a turn began. Repeated turns
-  /// read no sockets, so a wake-up counts at most one.
+  /// [loop thread] Counts completed batches. A batch is all tasks that were queued when a turn began. The loop reads no
+  /// sockets before a repeated turn or `turn_now`, so at most one is counted for each wake-up.
   [[nodiscard]] std::uint64_t rounds() const noexcept;
 
   /// [loop thread] When the handler wants its next turn; none = only when something is posted. Earlier than now means

@@ -170,6 +170,16 @@ TEST_CASE_METHOD(SlowLoop, "A wake-up counts at most one round", "[repeat]") {
   CHECK(events->rounds() == before + 1);
 }
 
+// Timers would otherwise fire after a blocked loop before `h2` has delivered the replies that came meanwhile.
+TEST_CASE_METHOD(SlowLoop, "The turns of a transport add no round to that of a wake-up", "[repeat]") {
+  post_turns(1);
+  REQUIRE(iterate_after(0ms) == 1);
+  const std::uint64_t before = events->rounds();
+  events->turn_now();
+  events->turn_now();
+  CHECK(events->rounds() == before);
+}
+
 TEST_CASE_METHOD(SlowLoop, "A batch that ends in a repeated turn counts as a round", "[repeat]") {
   post_turns(4);
   const std::uint64_t before = events->rounds();
