@@ -77,6 +77,13 @@ TEST_CASE("a stream that the server refuses ends with its code and text") {
   CHECK(end.sent == core::Sent::unknown);
 }
 
+TEST_CASE("a stream counts as sent if the server passes on gRPC's text for a failed connection") {
+  ScriptedServer server(
+      always({.status = unavailable, .message = "failed to connect to all addresses", .body = std::nullopt}));
+  TestClient client(each_kind(), {server.address()});
+  CHECK(client.end_of(client.watch(server.address())).sent == core::Sent::unknown);
+}
+
 TEST_CASE("an invalid ClusterView ends the stream with INTERNAL, and the server notices") {
   ScriptedServer server([](ServerCall& call) {
     call.send(view_bytes(1));
