@@ -48,6 +48,9 @@ TEST_CASE("incident: a server that passes on the text of a refused connection wa
                                 .body = std::nullopt}));
   TestClient client(each_kind(), {server.address()});
   CHECK(client.call(server.address()).incident == Incident::none);
+  const core::StreamEnd end = client.end_of(client.watch(server.address()));
+  CHECK(end.incident == Incident::none);
+  CHECK(end.sent == core::Sent::unknown);
 }
 
 TEST_CASE("incident: a reset stream is reported") {

@@ -12,7 +12,7 @@
 #include "transport/test_client.hpp"
 
 // Whether a failed call was sent. With gRPC this depends on undocumented behaviour of `ClientContext::peer`. If a new
-// gRPC version fails these tests, review `UnaryCall::sent`, or a write that took effect could be repeated. The h2
+// gRPC version fails these tests, review `sent_of`, or a write that took effect could be repeated. The h2
 // transport has more information, so it may be more certain, but never less.
 namespace norikv::test::sent_test {
 namespace {
