@@ -106,6 +106,8 @@ void Confirmer::check_loop(TimePoint now) {
   loop_check_ = env_.timers.schedule(now + loop_check_interval, {TimerKind::loop_check, 0});
 }
 
+void Confirmer::on_unread_since(TimePoint time) { env_.timers.bring_forward(loop_check_, time + loop_check_interval); }
+
 void Confirmer::set_says_it_keeps_writes(const CallRecord& write, bool says_so) {
   if (is_of_key(write.method)) nodes_[write.node].says_it_keeps_writes = says_so;
   if (wire::is_vector(write.method)) nodes_[write.node].says_it_keeps_vectors = says_so;

@@ -84,6 +84,8 @@ class Confirmer {
   /// Keeps a short timer running while an acknowledgement is expected. If the loop is blocked, the overdue timer lets
   /// `earliest_arrival` estimate when the reply really arrived.
   void check_loop(TimePoint now);
+  /// The timer has fired and was renewed, although replies since `time` may be unread. It stays overdue for them.
+  void on_unread_since(TimePoint time);
   void stop_checking_loop() { env_.timers.cancel(loop_check_); }
 
   /// Whether a recheck of this conditional write has found what another client has stored since the check.

@@ -118,6 +118,8 @@ class Connection final : private SocketOwner, private SessionListener {
 
   /// The number of requests that were opened since the last `flush`.
   [[nodiscard]] std::size_t unflushed() const noexcept { return unflushed_; }
+  /// Reads what has arrived, without waiting for the loop to poll the socket. The connection must have been open.
+  void read() { on_readable(); }
   /// Writes pending output with as few system calls as possible.
   void flush();
   /// Closes the connection without notifying the owner. It must have no exchanges.

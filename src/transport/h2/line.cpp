@@ -304,6 +304,12 @@ void Line::add_traffic(core::LinkTraffic& sum, TimePoint now) const {
   for (const auto& connection : draining_) sum.add(connection->traffic(now));
 }
 
+void Line::read() {
+  // A connection that has closed removes itself from the list.
+  for (std::size_t i = draining_.size(); i-- > 0;) draining_[i]->read();
+  if (current_ != nullptr) current_->read();
+}
+
 // --- timers ---
 
 std::optional<TimePoint> Line::next_deadline() const noexcept {

@@ -80,6 +80,9 @@ class Line final : private ConnectionOwner, private LookupOwner {
   /// Adds the counters of the connections that carry requests.
   void add_traffic(core::LinkTraffic& sum, TimePoint now) const;
 
+  /// Reads the connections that carry requests, without waiting for the loop to poll them.
+  void read();
+
   [[nodiscard]] std::optional<TimePoint> next_deadline() const noexcept;
   void advance_to(TimePoint now);
 

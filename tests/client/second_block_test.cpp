@@ -1,0 +1,123 @@
+#include <functional>
+#include <optional>
+#include <string_view>
+#include <thread>
+#include <utility>
+
+#include "client/guest.hpp"
+
+namespace norikv::second_block_test {
+
+// The loop is blocked again while the timers still wait for the replies of the first block. The second block ends just
+// before the client's turn, so the loop does not poll its sockets in between.
+using namespace norikv::test;
+using testing::Fault;
+using testing::Method;
+
+namespace {
+
+/// A client, and a handle of the program that libuv serves before the client's in each iteration.
+class Program {
+ public:
+  explicit Program(ClientOptions options) {
+    uv_async_init(loop_.loop(), &handle_,
+                  [](uv_async_t* handle) { std::exchange(static_cast<Program*>(handle->data)->task_, nullptr)(); });
+    handle_.data = this;
+    options.connection.watch_topology = false;  // Over `h2` a topology message would start another turn.
+    client_.emplace(made(create(loop_.loop(), std::move(options))));
+  }
+  ~Program() {
+    client_.reset();
+    uv_close(reinterpret_cast<uv_handle_t*>(&handle_), nullptr);
+    CHECK(loop_.run_until_idle());
+  }
+
+  Client* operator->() { return &*client_; }
+
+  void run_until(const std::function<bool()>& condition) { REQUIRE(loop_.run_until(condition)); }
+
+  void put(std::string_view key, std::string_view value) {
+    const PutOutcome outcome;
+    client_->put(key, value, outcome.callback());
+    run_until([&] { return outcome.came(); });
+    REQUIRE(ended(outcome) == "ok");
+  }
+
+  /// Runs one iteration with the task in the program's own handle.
+  void run_in_handle(std::function<void()> task) {
+    task_ = std::move(task);
+    uv_async_send(&handle_);
+    run_empty_iterations(1);
+  }
+
+  /// Runs one iteration with the task in the client's turn.
+  void run_in_turn(std::function<void()> task) {
+    client_->post(std::move(task));
+    run_empty_iterations(1);
+  }
+
+  void run_empty_iterations(int count) {
+    for (int iteration = 0; iteration < count; ++iteration) uv_run(loop_.loop(), UV_RUN_NOWAIT);
+  }
+
+ private:
+  LoopFixture loop_;
+  uv_async_t handle_{};
+  std::function<void()> task_;
+  std::optional<Client> client_;
+};
+
+}  // namespace
+
+TEST_CASE("A write that was acknowledged during a second block is not repeated over a later write") {
+  const bool blocks_in_turn = GENERATE(false, true);
+  const int iterations_between = GENERATE(0, 1, 2);
+  CAPTURE(blocks_in_turn, iterations_between);
+  const auto run = blocks_in_turn ? &Program::run_in_turn : &Program::run_in_handle;
+  Cluster cluster = start();
+  Program program{cluster.client_options()};
+  // A prompt read-back proves nothing unless the server's writes wait for a commit.
+  const Fault commit = cluster.delay(65ms, {.method = Method::put, .key = "key"});
+  program.put("key", "first");
+  const PutOutcome put;
+  program->put("key", "mine", put.callback());
+  program.run_until([&] { return commit.hits() > 1; });
+
+  (program.*run)([] { std::this_thread::sleep_for(50ms); });
+  program.run_empty_iterations(iterations_between);
+  (program.*run)([&] {
+    const TimePoint limit = std::chrono::steady_clock::now() + 10s;
+    while (cluster.stored("key") != "mine" && std::chrono::steady_clock::now() < limit)
+      std::this_thread::sleep_for(1ms);
+    cluster.seed("key", "later");
+    std::this_thread::sleep_for(105ms);  // the earliest that the real server commits another write
+  });
+  program.run_until([&] { return put.came(); });
+  CHECK(cluster.stored("key") == "later");
+}
+
+TEST_CASE("An answer that came during a second block of the program counts, also after the deadline") {
+  const int iterations_between = GENERATE(0, 1, 2);
+  CAPTURE(iterations_between);
+  // Sending and answering must each fit into a third of it on a busy machine.
+  const Duration timeout = 1500ms * static_cast<int>(patience());
+  Cluster cluster = start();
+  ClientOptions options = cluster.client_options();
+  options.retry.attempt_timeout = timeout;
+  Program program{std::move(options)};
+  program.put("key", "value");
+  const Fault slow = cluster.delay(timeout / 3, {.method = Method::get});
+  const TimePoint deadline = std::chrono::steady_clock::now() + timeout;
+  const GetOutcome read;
+  program->get("key", {.timeout = timeout, .deadline = deadline}, read.callback());
+  program.run_until([&] { return slow.hits() > 0; });
+
+  program->sleep(1ms, [](const Result<void>&) {});  // This timer is overdue after the first block.
+  program.run_in_handle([] { std::this_thread::sleep_for(50ms); });
+  program.run_empty_iterations(iterations_between);
+  program.run_in_handle([&] { std::this_thread::sleep_until(deadline + 50ms); });
+  program.run_until([&] { return read.came(); });
+  CHECK(ended(read) == "ok");
+}
+
+}  // namespace norikv::second_block_test
