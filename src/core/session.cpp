@@ -195,8 +195,9 @@ void Session::launch(Operation& op, std::size_t node, AttemptReason reason, Time
 
 /// `handle_reply` continues with step 5 after a failure, with step 2 for the next stage of a write, or with step 6.
 void Session::on_reply(Reply&& reply, TimePoint now) {
-  const std::optional<CallRecord> call = calls_.take(reply.id);
+  std::optional<CallRecord> call = calls_.take(reply.id);
   if (!call) return;
+  call->arrived = reply.arrived;
   stalls_.link(call->node).on_reply(call->bytes + (reply.body ? reply.body->size() : 0), now - call->started);
   if (reply.status == 0 && call->own == CallRecord::Own::none) stalls_.on_answer(call->shard);
   Operation* op = call->operation ? operations_.find(*call->operation) : nullptr;

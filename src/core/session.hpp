@@ -103,8 +103,6 @@ class Session {
   void advance_to(TimePoint now);
   /// Takes the place of `advance_to` in a turn in which the timers must wait.
   void on_turn_without_timers(TimePoint now) { outages_.on_turn(now); }
-  /// Follows `advance_to` if replies that have arrived since `time` may not have been delivered yet.
-  void on_unread_since(TimePoint time) { confirmer_.on_unread_since(time); }
   /// Rejects new operations, and fails pending ones after `grace`. A second call can only shorten the close.
   void close(Duration grace, TimePoint now, LateOpenings late_openings = LateOpenings::cancel);
 

@@ -95,7 +95,7 @@ void Session::on_timer(const TimerToken& token, TimePoint now) {
     case TimerKind::cancel_call:
       return calls_.cancel(CallId{token.subject});
     case TimerKind::loop_check:
-      return confirmer_.check_loop(now);
+      return confirmer_.on_loop_check(now);
     case TimerKind::lane:
       return start_writes(static_cast<std::uint32_t>(token.subject), now);
     case TimerKind::node_slot:

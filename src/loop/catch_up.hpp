@@ -9,7 +9,8 @@
 namespace norikv::loop {
 
 /// Defers timeouts after the loop was blocked. Such a loop runs its timers first, while replies that arrived in the
-/// meantime still wait in sockets and in the mailbox. Timeouts must not fire until those have been read.
+/// meantime still wait in sockets and in the mailbox. Timeouts must not fire until those have been read. A further
+/// block does not extend the wait, because the timers of a loop that is always slow would then never fire.
 class CatchUp {
  public:
   /// Lateness that is usual on a busy machine.
@@ -33,7 +34,7 @@ class CatchUp {
   [[nodiscard]] bool has_caught_up(std::uint64_t rounds) const noexcept { return from_ && rounds >= *from_; }
 
  private:
-  std::optional<std::uint64_t> from_;  ///< While it waits: the round after which everything has been read.
+  std::optional<std::uint64_t> from_;  ///< While it waits: the round after which those replies have been read.
 };
 
 }  // namespace norikv::loop

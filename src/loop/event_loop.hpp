@@ -108,8 +108,6 @@ class EventLoop {
   /// [loop thread] Counts completed batches. A batch is all tasks that were queued when a turn began. The loop reads no
   /// sockets before a repeated turn or `turn_now`, so at most one is counted for each wake-up.
   [[nodiscard]] std::uint64_t rounds() const noexcept;
-  /// [loop thread] When the last completed batch was fetched. All tasks that were posted earlier have run.
-  [[nodiscard]] TimePoint batch_fetched_at() const noexcept;
 
   /// [loop thread] When the handler wants its next turn; none = only when something is posted. Earlier than now means
   /// in the next turn of the loop. Never keeps the loop alive.

@@ -26,7 +26,7 @@ test('security', security_tests, suite: ['client', 'library'], timeout: 180)
 
 # On their own: small and quickly built.
 client_fault_tests = executable('client_fault_tests', assertions, files('faults_test.cpp', 'opening_test.cpp', 'outage_test.cpp', 'write_outcome_test.cpp',
-        'second_block_test.cpp', 'slow_link_test.cpp', 'slow_loop_test.cpp', '../transport/raw_peer.cpp'),
+        'slow_link_test.cpp', 'slow_loop_test.cpp', 'unread_replies_test.cpp', '../transport/raw_peer.cpp'),
   include_directories: tests_include, build_by_default: false, override_options: test_options,
   dependencies: [norikv_client_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])
 test('client faults', client_fault_tests, args: '~[slow]', suite: ['client', 'library'], timeout: 180)

@@ -188,18 +188,6 @@ TEST_CASE_METHOD(SlowLoop, "A batch that ends in a repeated turn counts as a rou
   CHECK(events->rounds() == before + 1);
 }
 
-TEST_CASE_METHOD(SlowLoop, "A batch keeps the time of its first turn, and reports it once it is complete", "[repeat]") {
-  const TimePoint previous = events->batch_fetched_at();
-  post_turns(2);
-  const TimePoint posted = std::chrono::steady_clock::now();
-  REQUIRE(iterate_after(0ms) == 1);
-  CHECK(events->batch_fetched_at() == previous);
-  const TimePoint continued = std::chrono::steady_clock::now();
-  REQUIRE(iterate_after(0ms) == 1);
-  CHECK(events->batch_fetched_at() >= posted);
-  CHECK(events->batch_fetched_at() <= continued);
-}
-
 TEST_CASE_METHOD(SlowLoop, "The handler can tell repeated turns from the first one", "[repeat]") {
   std::vector<bool> repeated;
   events.in_turn = [&] { repeated.push_back(events->is_repeated_turn()); };

@@ -94,7 +94,8 @@ Conclusion Confirmation::on_read_back(const WriteContext& context, const CallRec
                                       const std::optional<Entry>& found, std::optional<WatchId> stream) {
   found_ = version_of(found);
   if (history_.answered && read.node != history_.node) history_.leader_changed = true;
-  const Confirmer::Finding finding = context.confirmer.judge(request_, history_, found, context.now, stream);
+  const TimePoint arrived = std::min(context.now, read.arrived);
+  const Confirmer::Finding finding = context.confirmer.judge(request_, history_, found, arrived, stream);
   switch (finding.fate) {
     case Fate::kept:
       context.pipeline.on_kept(request_.place(), context.confirmer.was_slow(read, context.now), cost_of_loss());

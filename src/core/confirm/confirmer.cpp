@@ -9,6 +9,8 @@ namespace norikv::core {
 namespace {
 
 constexpr Duration loop_check_interval = std::chrono::milliseconds{25};
+// After a pause of the whole process, a transport's threads need some time to read the replies that came meanwhile.
+constexpr Duration time_to_resume = std::chrono::milliseconds{10};
 constexpr std::size_t max_suspects = 64;
 // A client with combined writes competes for a busy key all the time, so one that backed off further would get no
 // better chance, and its writes would time out.
@@ -103,10 +105,14 @@ void Confirmer::note_ttl(const Request& request) {
 
 void Confirmer::check_loop(TimePoint now) {
   if (env_.timers.pending(loop_check_) || now - last_sent_ > server::slowest_prompt_answer) return;
-  loop_check_ = env_.timers.schedule(now + loop_check_interval, {TimerKind::loop_check, 0});
+  loop_check_due_ = now + loop_check_interval;
+  loop_check_ = env_.timers.schedule(loop_check_due_, {TimerKind::loop_check, 0});
 }
 
-void Confirmer::on_unread_since(TimePoint time) { env_.timers.bring_forward(loop_check_, time + loop_check_interval); }
+void Confirmer::on_loop_check(TimePoint now) {
+  if (now - loop_check_due_ > loop_check_interval) last_pause_ = {loop_check_due_, now + time_to_resume};
+  check_loop(now);
+}
 
 void Confirmer::set_says_it_keeps_writes(const CallRecord& write, bool says_so) {
   if (is_of_key(write.method)) nodes_[write.node].says_it_keeps_writes = says_so;
@@ -128,9 +134,11 @@ void Confirmer::on_acknowledged(const CallRecord& call, Version version, TimePoi
   }
 }
 
-/// The reply may have been waiting since the oldest overdue timer, if the loop was blocked.
+/// The reply may have been waiting since the oldest overdue timer, if the loop was blocked. The time that a transport's
+/// thread has noted is too late if that thread was paused too.
 TimePoint Confirmer::earliest_arrival(const CallRecord& call, TimePoint now) const {
-  return std::max(call.started, std::min(now, env_.timers.next_deadline().value_or(now)));
+  const TimePoint noted = call.arrived < last_pause_.ended ? std::min(call.arrived, last_pause_.began) : call.arrived;
+  return std::max(call.started, std::min({now, noted, env_.timers.next_deadline().value_or(now)}));
 }
 
 bool Confirmer::was_slow(const CallRecord& read, TimePoint now) const {

@@ -81,11 +81,9 @@ class Confirmer {
   void on_read(const CallRecord& call, TimePoint now);
   void on_read_denied() { reads_are_forbidden_ = true; }
 
-  /// Keeps a short timer running while an acknowledgement is expected. If the loop is blocked, the overdue timer lets
+  /// A short timer runs while an acknowledgement is expected. If the loop is blocked, its lateness lets
   /// `earliest_arrival` estimate when the reply really arrived.
-  void check_loop(TimePoint now);
-  /// The timer has fired and was renewed, although replies since `time` may be unread. It stays overdue for them.
-  void on_unread_since(TimePoint time);
+  void on_loop_check(TimePoint now);
   void stop_checking_loop() { env_.timers.cancel(loop_check_); }
 
   /// Whether a recheck of this conditional write has found what another client has stored since the check.
@@ -117,7 +115,7 @@ class Confirmer {
   [[nodiscard]] MeasuredOffsets::Author author_of(const Doubt& doubt, TimePoint now) {
     return measured_.author_of(doubt.question, now);
   }
-  /// `stream`: the topology stream to the node that has answered the read-back.
+  /// `now`: when the read-back has arrived. `stream`: the topology stream to the node that has answered it.
   [[nodiscard]] Finding judge(const Request& request, WriteHistory write, const std::optional<Entry>& found,
                               TimePoint now, std::optional<WatchId> stream = {});
   /// Whether a stored write of this client has taken the index of an acknowledged one. None if its index says nothing.
@@ -171,6 +169,12 @@ class Confirmer {
     bool warned = false;
   };
 
+  struct Pause {
+    TimePoint began{};
+    TimePoint ended{};
+  };
+
+  void check_loop(TimePoint now);
   [[nodiscard]] ShardOffset& conditional_offset(const Request& request, std::size_t node);
   void on_collision(std::uint32_t shard, const Suspect& writes);
 
@@ -187,6 +191,8 @@ class Confirmer {
   TimePoint last_sent_{};                    // of the writes that are to be confirmed
   TimePoint last_overlap_{};                 // when one of them was sent right after another
   TimerId loop_check_;
+  TimePoint loop_check_due_{};
+  Pause last_pause_;                                  // of the loop, and possibly of the whole process
   std::unordered_map<std::uint32_t, Losses> losses_;  // by shard
   bool reads_are_forbidden_ = false;                  // until a read succeeds
   ExpiringKeys expiring_;

@@ -31,6 +31,8 @@ struct CallRecord {
   Dialect dialect = Dialect::server;
   std::uint32_t number = 0;  ///< The attempt number within its operation, from 1; 0 = it never had one.
   TimePoint started{};
+  TimePoint arrived = TimePoint::max();  ///< As in its `Reply`, once that has come.
+
   std::uint64_t token = 0;       ///< The generation of its token; 0 = none.
   bool trial = false;            ///< It tests a node whose circuit breaker is not closed.
   bool cancelled = false;        ///< `CancelCall` was emitted.

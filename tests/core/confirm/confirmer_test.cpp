@@ -45,20 +45,6 @@ TEST_CASE_METHOD(Part, "An acknowledgement behind an overdue timer is dated back
   CHECK(confirmer.earliest_arrival(call(start), start + 1s) == start + 25ms);
 }
 
-TEST_CASE_METHOD(Part, "An acknowledgement that was unread when the timer fired is dated back too") {
-  confirmer.on_sent(start);
-  REQUIRE(env.timers.take_due(start + 150ms));
-  confirmer.check_loop(start + 150ms);
-  SECTION("after a block") {
-    confirmer.on_unread_since(start + 50ms);
-    CHECK(confirmer.earliest_arrival(call(start), start + 151ms) == start + 75ms);
-  }
-  SECTION("but not if the replies have just been read") {
-    confirmer.on_unread_since(start + 149ms);
-    CHECK(confirmer.earliest_arrival(call(start), start + 151ms) == start + 151ms);
-  }
-}
-
 TEST_CASE_METHOD(Part, "A read-back that a blocked loop has delayed does not count as slow") {
   CHECK(confirmer.was_slow(call(start), start + 60ms));
   confirmer.on_sent(start);  // its timer is overdue below

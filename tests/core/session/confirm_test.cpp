@@ -656,6 +656,53 @@ TEST_CASE("An acknowledgement that waited in a blocked loop does not count as re
   CHECK(update.error().maybe_applied);
 }
 
+TEST_CASE("An acknowledgement that waited in the loop's queue while timers fired does not count as recent") {
+  Confirming script;
+  const auto put = script.put(0);
+  script.before(missing());
+  const OnWire write = script.expect(a_put);
+  Answer acknowledgement = written(4);
+  acknowledgement.arrived = script.now() + 65ms;
+  script.wait(GENERATE(170ms, 230ms));  // The timer that detects a block is not renewed after 200 ms.
+  script.answer(write, acknowledgement);
+  script.read_back(missing());  // Another program may have removed the key.
+  script.wait(1s);
+  REQUIRE(put.failed_with(ErrorCode::aborted));
+  CHECK(put.error().maybe_applied);
+}
+
+TEST_CASE("An acknowledgement that a transport has received right after a pause of the process is not recent") {
+  const bool is_right_after = GENERATE(true, false);
+  CAPTURE(is_right_after);
+  Confirming script;
+  const auto put = script.put(0);
+  script.before(missing());
+  const OnWire write = script.expect(a_put);
+  script.oversleep(150ms);
+  script.wait(is_right_after ? 2ms : 20ms);
+  Answer acknowledgement = written(4);
+  acknowledgement.arrived = script.now();
+  script.answer(write, acknowledgement);
+  script.read_back(missing());
+  script.wait(500ms);
+  CHECK(put.failed_with(ErrorCode::aborted) == is_right_after);
+  CHECK(script.quiet() == is_right_after);  // A write that is proven lost starts again.
+}
+
+TEST_CASE("A read-back that has arrived promptly proves a loss, although it has waited for a slow loop") {
+  Confirming script;
+  const auto put = script.put(0);
+  script.before(missing());
+  script.acknowledge(4);
+  Answer nothing = missing();
+  nothing.arrived = script.now() + 1ms;
+  script.block(90ms);
+  script.read_back(nothing);
+  script.wait(500ms);
+  CHECK(put.pending());
+  CHECK_FALSE(script.quiet());
+}
+
 TEST_CASE("A write that has too little time left after its first read ends at once, as it would in the queue") {
   Confirming script;
   script.put(0);

@@ -1,3 +1,4 @@
+#include <cstddef>
 #include <functional>
 #include <optional>
 #include <string_view>
@@ -6,10 +7,10 @@
 
 #include "client/guest.hpp"
 
-namespace norikv::second_block_test {
+namespace norikv::unread_replies_test {
 
-// The loop is blocked again while the timers still wait for the replies of the first block. The second block ends just
-// before the client's turn, so the loop does not poll its sockets in between.
+// Replies wait unread while the client's timers fire: behind a backlog of tasks, or because the loop is blocked a
+// second time just before the turn in which deferred timers fire.
 using namespace norikv::test;
 using testing::Fault;
 using testing::Method;
@@ -67,33 +68,72 @@ class Program {
   std::optional<Client> client_;
 };
 
+/// The server has received a put, and another program will overwrite it in the commit after its own.
+struct OverwrittenPut {
+  OverwrittenPut() {
+    program.put("key", "first");
+    program->put("key", "mine", put.callback());
+    program.run_until([&] { return commit.hits() > 1; });
+  }
+
+  /// Takes 5 ms of the other program's time. Returns false without waiting once it has overwritten the key.
+  bool continue_overwrite() {
+    if (is_overwritten) return false;
+    std::this_thread::sleep_for(5ms);
+    const TimePoint now = std::chrono::steady_clock::now();
+    if (!stored && cluster.stored("key") == "mine") stored = now;
+    // The real server needs 100 ms or more for the next commit. The rest allows for a late acknowledgement.
+    is_overwritten = stored && now - *stored >= 125ms;
+    if (is_overwritten) cluster.seed("key", "later");
+    return true;
+  }
+
+  void finish_overwrite() {
+    const TimePoint limit = std::chrono::steady_clock::now() + 10s;
+    while (continue_overwrite() && std::chrono::steady_clock::now() < limit) {
+    }
+  }
+
+  void check_put_is_not_repeated() {
+    program.run_until([&] { return put.came(); });
+    CHECK(cluster.stored("key") == "later");
+    CHECK((put.result().has_value() || put.result().error().maybe_applied));
+  }
+
+  Cluster cluster = start();
+  // A prompt read-back proves nothing unless the server's writes wait for a commit.
+  const Fault commit = cluster.delay(45ms, {.method = Method::put, .key = "key"});
+  const PutOutcome put;
+  std::optional<TimePoint> stored;
+  bool is_overwritten = false;
+  Program program{cluster.client_options()};
+};
+
 }  // namespace
 
-TEST_CASE("A write that was acknowledged during a second block is not repeated over a later write") {
+TEST_CASE_METHOD(OverwrittenPut, "A put that was acknowledged during a second block is not repeated") {
   const bool blocks_in_turn = GENERATE(false, true);
   const int iterations_between = GENERATE(0, 1, 2);
   CAPTURE(blocks_in_turn, iterations_between);
   const auto run = blocks_in_turn ? &Program::run_in_turn : &Program::run_in_handle;
-  Cluster cluster = start();
-  Program program{cluster.client_options()};
-  // A prompt read-back proves nothing unless the server's writes wait for a commit.
-  const Fault commit = cluster.delay(65ms, {.method = Method::put, .key = "key"});
-  program.put("key", "first");
-  const PutOutcome put;
-  program->put("key", "mine", put.callback());
-  program.run_until([&] { return commit.hits() > 1; });
-
   (program.*run)([] { std::this_thread::sleep_for(50ms); });
   program.run_empty_iterations(iterations_between);
-  (program.*run)([&] {
-    const TimePoint limit = std::chrono::steady_clock::now() + 10s;
-    while (cluster.stored("key") != "mine" && std::chrono::steady_clock::now() < limit)
-      std::this_thread::sleep_for(1ms);
-    cluster.seed("key", "later");
-    std::this_thread::sleep_for(105ms);  // the earliest that the real server commits another write
+  (program.*run)([&] { finish_overwrite(); });
+  check_put_is_not_repeated();
+}
+
+TEST_CASE_METHOD(OverwrittenPut, "A put whose acknowledgement has waited behind many short tasks is not repeated") {
+  for (int turn = 0; turn < 40; ++turn) {
+    for (std::size_t task = 1; task < LimitOptions{}.callbacks_per_turn; ++task) program->post([] {});
+    program->post([&] { continue_overwrite(); });
+  }
+  bool has_finished = false;
+  program->post([&] {
+    finish_overwrite();
+    has_finished = true;
   });
-  program.run_until([&] { return put.came(); });
-  CHECK(cluster.stored("key") == "later");
+  program.run_until([&] { return has_finished; });
+  check_put_is_not_repeated();
 }
 
 TEST_CASE("An answer that came during a second block of the program counts, also after the deadline") {
@@ -120,4 +160,4 @@ TEST_CASE("An answer that came during a second block of the program counts, also
   CHECK(ended(read) == "ok");
 }
 
-}  // namespace norikv::second_block_test
+}  // namespace norikv::unread_replies_test
