@@ -57,6 +57,12 @@ class Program {
     run_empty_iterations(1);
   }
 
+  /// Blocks the loop just long enough for timers to be deferred, so that no awaited reply arrives yet.
+  void block_briefly() {
+    client_->sleep(1ms, [](const Result<void>&) {});
+    run_in_handle([] { std::this_thread::sleep_for(25ms); });
+  }
+
   void run_empty_iterations(int count) {
     for (int iteration = 0; iteration < count; ++iteration) uv_run(loop_.loop(), UV_RUN_NOWAIT);
   }
@@ -116,7 +122,7 @@ TEST_CASE_METHOD(OverwrittenPut, "A put that was acknowledged during a second bl
   const int iterations_between = GENERATE(0, 1, 2);
   CAPTURE(blocks_in_turn, iterations_between);
   const auto run = blocks_in_turn ? &Program::run_in_turn : &Program::run_in_handle;
-  (program.*run)([] { std::this_thread::sleep_for(50ms); });
+  program.block_briefly();
   program.run_empty_iterations(iterations_between);
   (program.*run)([&] { finish_overwrite(); });
   check_put_is_not_repeated();
@@ -152,8 +158,7 @@ TEST_CASE("An answer that came during a second block of the program counts, also
   program->get("key", {.timeout = timeout, .deadline = deadline}, read.callback());
   program.run_until([&] { return slow.hits() > 0; });
 
-  program->sleep(1ms, [](const Result<void>&) {});  // This timer is overdue after the first block.
-  program.run_in_handle([] { std::this_thread::sleep_for(50ms); });
+  program.block_briefly();
   program.run_empty_iterations(iterations_between);
   program.run_in_handle([&] { std::this_thread::sleep_until(deadline + 50ms); });
   program.run_until([&] { return read.came(); });
