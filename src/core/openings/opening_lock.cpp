@@ -224,9 +224,10 @@ void OpeningLock::bypass(TimePoint now) {
   permit_ends_ = next_read_ + 2 * short_timeout;
 }
 
+/// The lock is read again, but the count of rejections goes on. A wrong token is renewed after each refusal, often
+/// sooner than two reads can follow each other, and its operations would run out of time instead of being refused.
 void OpeningLock::forget_failed_reads() {
   failing_reads_.reset();
-  rejected_reads_ = 0;
   if (access_ != Access::bypasses) return;
   access_ = first_access_;
   next_read_ = permit_ends_ = {};
@@ -242,7 +243,10 @@ void OpeningLock::give_up(Access access) {
 
 void OpeningLock::on_view(std::uint64_t epoch, TimePoint now) {
   // A proxy may have refused the read because the server was down.
-  if (!epoch_ && access_ == Access::bypasses) forget_failed_reads();
+  if (!epoch_ && access_ == Access::bypasses) {
+    forget_failed_reads();
+    rejected_reads_ = 0;
+  }
   if (access_ == Access::no_views) access_ = first_access_;
   epoch_ = epoch;
   viewless_since_.reset();
@@ -258,6 +262,7 @@ void OpeningLock::on_possible_restart() {
   permit_ends_ = {};
   used_creations_ = 0;
   failed_writes_ = 0;
+  rejected_reads_ = 0;
 }
 
 }  // namespace norikv::core

@@ -181,6 +181,22 @@ TEST_CASE("After a new token a client that has bypassed the lock reads it before
   CHECK_FALSE(script.answer_lock(held(1), 1s));
 }
 
+// The token's backoff doubles each time, so a token that no operation tries uses up the time of the operations.
+TEST_CASE("If the lock's read is rejected with a new token too, the waiting operation tries that token at once") {
+  Locking script{with_tokens(with_lock())};
+  const Answer refusal = status(16, "wrong token");
+  script.give_token("wrong");
+  script.asked.clear();
+  script.open_without_lock(1, refusal);
+  while (script.asked.empty()) script.wait(10ms);
+  script.give_token("wrong");
+  const OnWire read = script.expect(a_get);
+  REQUIRE(is_of_lock(read));
+  script.answer(read, refusal);
+  REQUIRE_FALSE(script.quiet());
+  CHECK_FALSE(is_of_lock(script.expect(a_get)));
+}
+
 // On a slow link it would arrive right behind that write, and the server would lose one of the two.
 TEST_CASE("A write of the lock waits briefly for the answer to a large write of its shard") {
   const bool is_answered = GENERATE(false, true);
