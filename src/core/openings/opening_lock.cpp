@@ -243,10 +243,8 @@ void OpeningLock::give_up(Access access) {
 
 void OpeningLock::on_view(std::uint64_t epoch, TimePoint now) {
   // A proxy may have refused the read because the server was down.
-  if (!epoch_ && access_ == Access::bypasses) {
-    forget_failed_reads();
-    rejected_reads_ = 0;
-  }
+  if (!epoch_) rejected_reads_ = 0;
+  if (!epoch_ && access_ == Access::bypasses) forget_failed_reads();
   if (access_ == Access::no_views) access_ = first_access_;
   epoch_ = epoch;
   viewless_since_.reset();

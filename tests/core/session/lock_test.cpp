@@ -197,6 +197,18 @@ TEST_CASE("If the lock's read is rejected with a new token too, the waiting oper
   CHECK_FALSE(is_of_lock(script.expect(a_get)));
 }
 
+TEST_CASE("The rejections of a former token no longer count once a view has come") {
+  Locking script{with_tokens(with_lock())};
+  script.give_token("expired");
+  script.asked.clear();
+  script.open_without_lock(1, status(16, "the token has expired"));
+  while (script.asked.empty()) script.wait(10ms);
+  script.give_token("valid");
+  script.claims(0, {0});
+  script.answer(script.expect(a_get), denial());
+  CHECK_FALSE(script.answer_lock(held(1), 1s));
+}
+
 // On a slow link it would arrive right behind that write, and the server would lose one of the two.
 TEST_CASE("A write of the lock waits briefly for the answer to a large write of its shard") {
   const bool is_answered = GENERATE(false, true);
