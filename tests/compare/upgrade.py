@@ -16,10 +16,7 @@ class Step(NamedTuple):
 
 
 # Each of these must mirror a step that CHANGELOG.md gives under "Unreleased".
-STEPS: list[Step] = [
-    # An error during an outage may list no attempt.
-    Step("tests/examples/examples.py", "(?!.*applied).* unavailable .*", "(?!.*applied).*"),
-]
+STEPS: list[Step] = []
 
 
 def copy_with_steps(source: Path, copy: Path, steps: list[Step]) -> None:
