@@ -6,6 +6,8 @@ test_options = target_options + ['optimization=0', 'unity_size=36'] + (meson.is_
 # For tests that only compute: they run beside those that wait, and must not delay them. The suite `library` does without
 # it, because on a busy machine such a test would hardly run.
 nice = find_program('nice')
+# Such a test makes little progress while others use the processors, so its timeout must cover their time as well.
+nice_timeout = 600
 # A test that takes long is registered once for each part of its cases, and the parts run in parallel (support/main.cpp).
 test_parts = ['NORIKV_TEST_PART=1/3', 'NORIKV_TEST_PART=2/3', 'NORIKV_TEST_PART=3/3']
 catch_main = static_library('catch_main', 'support/main.cpp', include_directories: tests_include,

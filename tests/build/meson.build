@@ -5,16 +5,18 @@ sample_cases = executable('sample_cases', 'sample_cases.cpp', include_directorie
   build_by_default: false, override_options: test_options)
 test('counting', python, args: [files('counting.py'), sample_cases], suite: 'build')
 test('dev', python, args: files('dev_script.py'), suite: 'build', timeout: 120)
-test('dev in any order', nice, args: [python.full_path(), files('dev_order.py')], suite: 'build', timeout: 180)
+test('dev in any order', nice, args: [python.full_path(), files('dev_order.py')], suite: 'build', timeout: nice_timeout)
 test('conventions', python, args: [files('conventions.py'), meson.project_build_root()], suite: 'build')
 test('node packaging', python, args: files('node_packaging.py'), suite: 'build')
-test('headers', nice, args: [python.full_path(), files('headers.py'), 'Headers'], suite: 'build', timeout: 180)
-test('headers alone', nice, args: [python.full_path(), files('headers.py'), 'Alone'], suite: ['build', 'long'], timeout: 180)
+test('headers', nice, args: [python.full_path(), files('headers.py'), 'Headers'], suite: 'build', timeout: nice_timeout)
+test('headers alone', nice, args: [python.full_path(), files('headers.py'), 'Alone'], suite: ['build', 'long'],
+  timeout: nice_timeout)
 test('without h2', python, args: [files('without_h2.py'), meson.project_build_root()], suite: ['build', 'long'], timeout: 180)
 if grpc_enabled and h2_enabled
-  test('cmake', nice, args: [python.full_path(), files('fetch_content.py'), 'Configured'], suite: 'build', timeout: 120)
+  test('cmake', nice, args: [python.full_path(), files('fetch_content.py'), 'Configured'], suite: 'build',
+    timeout: nice_timeout)
   test('generators', nice, args: [python.full_path(), files('generators.py'), 'Meson.test_system', 'Meson.test_no_match'],
-    suite: 'build', timeout: 120)
+    suite: 'build', timeout: nice_timeout)
   test('generators of parents', python, args: files('generators.py'), suite: ['build', 'long'], timeout: 600, is_parallel: false)
   # It compiles the libraries twice more.
   test('cmake builds', python, args: [files('fetch_content.py'), 'Built'], suite: ['build', 'long'], timeout: 900, is_parallel: false)

@@ -41,7 +41,7 @@ simulate = executable('simulate', 'main.cpp', include_directories: tests_include
 simulation_tests = executable('simulation_tests', 'guarantees/linearizability_test.cpp', 'seeds_test.cpp',
   'simulation_test.cpp', include_directories: tests_include, build_by_default: false, override_options: test_options,
   dependencies: [simulation_dep, catch_dep])
-test('simulation', nice, args: simulation_tests, timeout: 600, priority: 1)
+test('simulation', nice, args: simulation_tests, timeout: nice_timeout, priority: 1)
 
 # The same client with deliberate defects.
 mutants = executable('mutants', 'mutants.cpp', include_directories: tests_include, build_by_default: false,

@@ -8,4 +8,4 @@ work_tests = executable('work_tests', 'work_test.cpp', 'full_client.cpp', '../su
   include_directories: [tests_include, public_include, source_include], cpp_args: layer_args + counting_args,
   link_with: work_counter, build_by_default: false, override_options: test_options,
   dependencies: [norikv_wire_dep, proto_dep, catch_dep])
-test('work', nice, args: work_tests, suite: 'work', timeout: 600)
+test('work', nice, args: work_tests, suite: 'work', timeout: nice_timeout)
