@@ -19,11 +19,11 @@ services:
     volumes:
       - data:/var/lib/norikv
     restart: unless-stopped
-    stop_grace_period: 340s  # 20 s, and 10 s for each of up to 32 shards
+    stop_grace_period: 1240s  # 20 s, 10 s for each of up to 32 shards, and 15 minutes for shards that are being opened
     healthcheck:  # the port is open only while all shards are
       test: [CMD, bash, -c, ": </dev/tcp/127.0.0.1/7447"]
       interval: 2s
-      start_period: 600s
+      start_period: 3600s
 
 volumes:
   data:

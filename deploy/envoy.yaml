@@ -31,6 +31,8 @@ static_resources:
         typed_config:
           '@type': type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
           stat_prefix: norikv
+          # The opening of a shard may take 15 minutes, and the default is 5.
+          stream_idle_timeout: 960s
           http2_protocol_options:
             # The default of 1,024 leaves no room for the topology stream and cancelled reads.
             max_concurrent_streams: 2048

@@ -37,7 +37,8 @@ spec:
       labels:
         app: norikv
     spec:
-      terminationGracePeriodSeconds: 340  # 20 s, and 10 s for each of up to 32 shards
+      # 20 s, 10 s for each of up to 32 shards, and 15 minutes for shards that are being opened.
+      terminationGracePeriodSeconds: 1240
       automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true

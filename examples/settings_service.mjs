@@ -42,8 +42,13 @@ const server = createServer(async (request, response) => {
   response.end();
 }).listen(process.env.PORT ?? 8080, '127.0.0.1');
 
+let isStopping = false;
 function shutDown() {
+  if (isStopping) return;
+  isStopping = true;
+  // npm and `timeout` pass one signal on twice, so only a later one ends the process at once.
+  setTimeout(() => process.off('SIGINT', shutDown).off('SIGTERM', shutDown), 500).unref();
   server.close();
   client.once('close', () => server.closeAllConnections()).close();
 }
-process.once('SIGINT', shutDown).once('SIGTERM', shutDown);
+process.on('SIGINT', shutDown).on('SIGTERM', shutDown);

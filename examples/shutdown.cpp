@@ -3,28 +3,19 @@
 #include <csignal>
 #include <iostream>
 #include <string>
-#include <utility>
 
 #include <norikv/norikv.hpp>
 #include <norikv/testing/cluster.hpp>
 
 #include <uv.h>
 
+#include "http_service/stop_signals.hpp"
+
 using namespace std::chrono_literals;
 
 struct Service {
   norikv::Client& client;
-  uv_signal_t interrupt{}, terminate{};
   int finished = 0;
-
-  void start(uv_loop_t* loop) {
-    for (auto [handle, number] : {std::pair{&interrupt, SIGINT}, std::pair{&terminate, SIGTERM}}) {
-      uv_signal_init(loop, handle);
-      handle->data = this;
-      uv_signal_start(
-          handle, [](uv_signal_t* signal, int) { static_cast<Service*>(signal->data)->stop(); }, number);
-    }
-  }
 
   void work() {
     for (int i = 0; i < 5; ++i) {
@@ -33,10 +24,8 @@ struct Service {
   }
 
   void stop() {
-    for (uv_signal_t* handle : {&interrupt, &terminate}) uv_close(reinterpret_cast<uv_handle_t*>(handle), nullptr);
     std::cout << "stopping with " << client.stats().operations << " jobs pending\n";
-    client.close({.grace = 5s, .await_openings = true},
-                 [this] { std::cout << "closed, " << finished << " of 5 jobs were finished\n"; });
+    client.close({.grace = 5s}, [this] { std::cout << "closed, " << finished << " of 5 jobs were finished\n"; });
     client.put("job:late", "refused", [](auto written) { std::cout << written.error().describe() << '\n'; });
   }
 };
@@ -48,8 +37,9 @@ int main() {
   if (!client) return std::cerr << client.error().describe() << '\n', 1;
 
   Service service{*client};
-  service.start(uv_default_loop());
+  StopSignals signals{uv_default_loop(), [&] { service.stop(); }};
   service.work();
   uv_kill(uv_os_getpid(), SIGTERM);  // simulates a service manager
   uv_run(uv_default_loop(), UV_RUN_DEFAULT);
+  signals.close();
 }

@@ -3,7 +3,6 @@
 #include <csignal>
 #include <cstdint>
 #include <cstdlib>
-#include <functional>
 #include <iostream>
 #include <optional>
 #include <string_view>
@@ -15,37 +14,9 @@
 
 #include "http_server.hpp"
 #include "service.hpp"
+#include "stop_signals.hpp"
 
 namespace {
-
-/// Calls a function at the first SIGINT or SIGTERM. A second signal ends the process at once.
-class StopSignals {
- public:
-  StopSignals(uv_loop_t* loop, std::function<void()> stop) : stop_(std::move(stop)) {
-    watch(loop, interrupt_, SIGINT);
-    watch(loop, terminate_, SIGTERM);
-  }
-  StopSignals(const StopSignals&) = delete;
-  StopSignals& operator=(const StopSignals&) = delete;
-
- private:
-  void watch(uv_loop_t* loop, uv_signal_t& handle, int number) {
-    uv_signal_init(loop, &handle);
-    handle.data = this;
-    uv_signal_start(&handle, on_signal, number);
-  }
-
-  static void on_signal(uv_signal_t* handle, int /*number*/) {
-    auto& self = *static_cast<StopSignals*>(handle->data);
-    uv_close(reinterpret_cast<uv_handle_t*>(&self.interrupt_), nullptr);
-    uv_close(reinterpret_cast<uv_handle_t*>(&self.terminate_), nullptr);
-    self.stop_();
-  }
-
-  std::function<void()> stop_;
-  uv_signal_t interrupt_{};
-  uv_signal_t terminate_{};
-};
 
 std::optional<std::uint16_t> parse_port(std::string_view text) {
   std::uint16_t port = 0;
@@ -96,5 +67,6 @@ int main(int argc, char** argv) {
 
   std::cout << "listening on 127.0.0.1:" << port << std::endl;
   uv_run(loop, UV_RUN_DEFAULT);
+  signals.close();
   return uv_loop_close(loop) == 0 ? 0 : 1;
 }

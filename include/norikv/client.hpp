@@ -33,8 +33,7 @@ class Vectors;
 struct KeyEvent;
 struct WatchOptions;
 namespace detail {
-struct CommandAccess;
-struct QueueQueries;
+struct ClientAccess;
 }  // namespace detail
 
 using PutCallback = UniqueFunction<void(Result<Written>)>;
@@ -124,10 +123,10 @@ class Client {
 
   NORIKV_EXPORT Client(Client&&) noexcept;
   NORIKV_EXPORT Client& operator=(Client&&) noexcept;
-  /// Closes with no grace period but with `await_openings`, unless `close` was called: that close keeps its options. On
-  /// a borrowed loop it returns at once; run the loop until `uv_run` returns 0, or pending callbacks never run. With an
-  /// owned loop it waits for the close and joins the loop's thread, or detaches that thread when called on it. If no
-  /// operation is pending, that close includes a turn with the lock (docs/reference.md#the-lock-for-opening-shards).
+  /// Closes with no grace period, unless `close` was called: that close keeps its grace period. On a borrowed loop it
+  /// returns at once; run the loop until `uv_run` returns 0, or pending callbacks never run. With an owned loop it
+  /// waits for the close and joins the loop's thread, or detaches that thread when called on it. If no operation is
+  /// pending, that close includes a turn with the lock (docs/reference.md#the-lock-for-opening-shards).
   NORIKV_EXPORT ~Client();
 
   /// Stores `value` under `key`. Both are copied before the call returns and may hold any bytes. The callback receives
@@ -319,7 +318,8 @@ class Client {
   /// timeout, and then fail with `closed`. As soon as none is left, every handle, connection and stream is released.
   /// Before that, a client finishes its turn with the lock for opening shards within `grace`, and releases the lock.
   /// After a start of the server that turn can take 3 s, and the release can take up to a second even without `grace`.
-  /// It also waits for the shards that the server is opening for it, for up to a minute: see `CloseOptions`.
+  /// Whatever its `grace`, it waits for the shards that the server is opening for it, which can take up to 15 minutes
+  /// (docs/server.md#the-end-of-a-program).
   /// With `TransportKind::grpc`, a connection that has just had an error page or an unusable reply can stay open for
   /// about a second longer.
   ///
@@ -336,18 +336,10 @@ class Client {
 
  private:
   friend class detail::ShardFinder;
-  friend struct detail::QueueQueries;   // defined by the add-on for Node, which has a queue of its own
-  friend struct detail::CommandAccess;  // defined by the command `norikv`
+  friend struct detail::ClientAccess;
   struct Impl;
   explicit Client(std::unique_ptr<Impl> impl) noexcept;
   [[nodiscard]] std::shared_ptr<detail::ClientCore> core() const;
-  NORIKV_EXPORT void ask_fail_fast(UniqueFunction<void(Result<void>, Duration)> callback);
-  NORIKV_EXPORT void name_slow_loop(Error& error, std::string_view key) const;
-  NORIKV_EXPORT void expect_program_to_stay();
-  /// `find_total_shards` with this client, which must have no number and no prefix. End the scope before a close.
-  NORIKV_EXPORT void count_shards(const ConnectOptions& how, ShardCountCallback callback);
-  NORIKV_EXPORT void close_after_turn(Task callback);
-  NORIKV_EXPORT void ask_awaits_openings(UniqueFunction<void(bool)> callback);
   std::unique_ptr<Impl> impl_;
 };
 

@@ -104,7 +104,7 @@ struct RetryOptions {
   /// its remaining time instead, if that is longer. After the timeout, the request of a repeatable write or of a write
   /// with an idempotency key is cancelled. A read is left running beside the next attempt, and the first answer counts.
   /// Other attempts may run until the operation's deadline. A read that may be opening a shard outlives its operation:
-  /// it is left running for up to a minute, or for this time if that is longer. A node whose reads are all slow gets
+  /// it is left running for up to 15 minutes, or for this time if that is longer. A node whose reads are all slow gets
   /// only a few further attempts, apart from read-backs. A read that gets none keeps waiting for its first answer.
   Duration attempt_timeout = std::chrono::seconds{1};
   /// If a search for a leader has no answer after this time, a second node is asked as well. 0 = never.
@@ -358,11 +358,8 @@ struct ConnectOptions {
 
 struct CloseOptions {
   /// Time that pending operations get to finish. Unset = `ClientOptions::timeout`; 0 = they fail with `closed`
-  /// immediately. If it is set, it also limits the wait for shards that the server is opening for this client. To cut
-  /// that wait short can damage those shards (docs/server.md#opening-of-shards).
+  /// immediately. It does not limit the wait for shards that the server is opening for this client.
   std::optional<Duration> grace{};
-  /// Whether the client waits for those shards even beyond a `grace` that is set.
-  bool await_openings = false;
 };
 
 namespace detail {

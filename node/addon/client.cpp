@@ -4,18 +4,10 @@
 #include <string>
 #include <utility>
 
+#include <norikv/detail/client_access.hpp>
+
 #include "options.hpp"
 #include "values.hpp"
-
-/// Reaches the private methods of the client for the queue of calls. They are no part of the library's API.
-struct norikv::detail::QueueQueries {
-  static void ask_fail_fast(Client& client, UniqueFunction<void(Result<void>, Duration)> callback) {
-    client.ask_fail_fast(std::move(callback));
-  }
-  static void name_slow_loop(const Client& client, Error& error, std::string_view key) {
-    client.name_slow_loop(error, key);
-  }
-};
 
 namespace norikv::node {
 namespace {
@@ -110,10 +102,12 @@ napi_value NativeClient::construct(napi_env env, napi_callback_info info) {
   if (!options) return throw_error(env, options.error());
   options->around_callbacks = [it = self.get()](const std::function<void()>& run) { it->around_callbacks(run); };
   self->key_prefix_ = options->key_prefix;
+  const ClientOptions for_exit = *options;
   check(env, napi_set_named_property(env, arguments.self(), "settings", settings_of(env, *options)));
   Result<Client> client = Client::create(self->environment_.loop(), std::move(*options));
   if (!client) return throw_error(env, client.error());
   self->client_.emplace(std::move(*client));
+  self->exit_wait_.emplace(*self->client_, for_exit);
   self->client_->unref();  // Subscriptions must not keep the process alive, unless `hold` says so.
   NativeClient* const created = self.release();
   if (check(env, napi_wrap(env, arguments.self(), created, on_collected, nullptr, nullptr))) return arguments.self();
@@ -133,13 +127,14 @@ void NativeClient::on_collected(napi_env, void* data, void*) {
   auto* self = static_cast<NativeClient*>(data);
   self->collected_ = true;
   if (!self->environment_.held()) return delete self;
-  self->close({.grace = Duration::zero(), .await_openings = true}, Task{});
+  self->close({.grace = Duration::zero()}, Task{});
 }
 
 void NativeClient::around_callbacks(const std::function<void()>& run) {
   environment_.enter(run);
   // The close callback is the client's last one.
   if (!closed_ || !environment_.held()) return;
+  exit_wait_.reset();
   subscriptions_.clear();  // their listeners would keep the JavaScript object
   environment_.release();
   if (collected_) delete this;
@@ -237,7 +232,7 @@ napi_value NativeClient::outage(const Arguments&) {
   napi_value promise = nullptr;
   const Promise pending{env_, promise};
   if (promise == nullptr) return nullptr;
-  detail::QueueQueries::ask_fail_fast(*client_, [this, pending](Result<void> result, Duration from_age) {
+  detail::ClientAccess::ask_fail_fast(*client_, [this, pending](Result<void> result, Duration from_age) {
     if (environment_.ends()) return;
     if (result) return pending.resolve(null(env_));
     napi_value outage = to_js(env_, result.error());
@@ -261,7 +256,7 @@ napi_value NativeClient::explain_refusal(const Arguments& arguments) {
   Error error;
   error.code = ErrorCode::overloaded;
   error.message = text(env_, arguments[1]);
-  detail::QueueQueries::name_slow_loop(*client_, error, Bytes{env_, arguments[0]}.view());
+  detail::ClientAccess::name_slow_loop(*client_, error, Bytes{env_, arguments[0]}.view());
   return error.cause == ErrorCause::slow_loop ? to_js(env_, error.message) : null(env_);
 }
 
@@ -320,7 +315,7 @@ napi_value NativeClient::close(const Arguments& arguments) {
   napi_value promise = nullptr;
   const Promise pending{env_, promise};
   if (promise == nullptr) return nullptr;
-  close({.grace = milliseconds(env_, arguments[0]), .await_openings = truth(env_, arguments[1])}, [this, pending] {
+  close({.grace = milliseconds(env_, arguments[0])}, [this, pending] {
     if (!environment_.ends()) pending.resolve(null(env_));
   });
   return promise;

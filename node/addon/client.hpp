@@ -14,6 +14,7 @@
 
 #include "calls.hpp"
 #include "environment.hpp"
+#include "exit_wait.hpp"
 #include "latency.hpp"
 #include "values.hpp"
 
@@ -80,6 +81,7 @@ class NativeClient {
   bool closed_ = false;
   bool collected_ = false;
   std::optional<Client> client_;
+  std::optional<ExitWait> exit_wait_;  ///< Until the client has closed.
   std::string key_prefix_;
   CallerLatency reads_;
   CallerLatency writes_;

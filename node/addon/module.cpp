@@ -4,6 +4,7 @@
 #include <node_api.h>
 
 #include "client.hpp"
+#include "exit_wait.hpp"
 #include "options.hpp"
 #include "values.hpp"
 
@@ -47,9 +48,16 @@ napi_value find_total_shards(napi_env env, const Arguments& arguments) {
   });
 }
 
+napi_value await_openings(napi_env env, const Arguments& arguments) {
+  const Function on_slow{env, arguments[0]};
+  ExitWait::wait_for_all([&on_slow] { on_slow({}); });
+  return nullptr;
+}
+
 napi_value module_exports(napi_env env) {
   return Object{env}
       .set("NativeClient", NativeClient::define(env))
+      .set("awaitOpenings", make_function(env, &await_openings))
       .set("findTotalShards", make_function(env, &find_total_shards))
       .set("withoutContext", make_function(env, &without_context))
       .value();

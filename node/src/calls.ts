@@ -4,6 +4,7 @@ import type { Stats } from './cluster';
 import { detached } from './context';
 import { milliseconds } from './durations';
 import { cancelled, closed, type NativeError, type Outage, toError } from './errors';
+import { awaitOpeningsAtExit } from './exit';
 import { Call, Gate, type Host, type Start } from './gate';
 import { addon } from './load';
 import type { NativeClient, NativeOptions } from './native';
@@ -52,6 +53,7 @@ export class Calls implements Host {
     } catch (error) {
       throw toError(error);
     }
+    awaitOpeningsAtExit();
     const { combinesWrites, ordersWrites } = this.native.settings;
     const followers = combinesWrites ? maxCombinedWrites : maxWrites;
     // Without followers a gate starts all calls in their order.
@@ -134,13 +136,13 @@ export class Calls implements Host {
     await Promise.allSettled(this.#inParts);
     await Promise.all(this.#gates().map((gate) => gate.idle()));
     // The client may still hold the lock for opening shards. `abandon` ends its turn after the grace period.
-    await this.native.close(Infinity, true);
+    await this.native.close(Infinity);
   }
 
-  /** Fails the calls that `close` waits for. Unless it `awaitsOpenings`, it also cancels the openings of shards. */
-  abandon(awaitsOpenings: boolean): void {
+  /** Fails the calls that `close` waits for. */
+  abandon(): void {
     for (const gate of this.#gates()) gate.withdrawAll(closed);
-    void this.native.close(0, awaitsOpenings);
+    void this.native.close(0);
   }
 
   #gates(): Gate[] {

@@ -265,14 +265,14 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
 
   /**
    * Rejects new calls, waits up to `grace` (default 5 s) for pending ones, and fails the rest with
-   * `CLOSED`. It also waits for the shards that the server is opening for the client, unless a `grace` is given and
-   * ends first, which can damage those shards. May be called repeatedly; the grace period that expires first applies.
+   * `CLOSED`. Whatever its `grace`, it waits for the shards that the server is opening for the client, which can take
+   * up to 15 minutes. May be called repeatedly; the grace period that expires first applies.
    */
   async close(options: CloseOptions = {}): Promise<void> {
     checkOptions('close', options);
     this.#closed ??= this.#calls.close().then(() => this.#events.close());
     const grace = Math.min(milliseconds(options.grace) ?? 5000, longestTimer);
-    const timer = setTimeout(() => this.#calls.abandon(options.grace === undefined), grace);
+    const timer = setTimeout(() => this.#calls.abandon(), grace);
     try {
       await this.#closed;
     } finally {

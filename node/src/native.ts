@@ -97,12 +97,14 @@ export interface NativeClient {
   /** Whether to keep the event loop alive without pending calls. */
   hold(hold: boolean): void;
   /** `grace` is in milliseconds. Of several calls, the grace period that expires first applies. */
-  close(grace: number, awaitsOpenings: boolean): Promise<unknown>;
+  close(grace: number): Promise<unknown>;
 }
 
 /** The exports of addon/module.cpp. */
 export interface Addon {
   NativeClient: new (options: NativeOptions) => NativeClient;
+  /** Blocks while the server opens shards for the clients of this thread, which must never run again. */
+  awaitOpenings(onSlow: () => void): void;
   /** Returns a function that ends the search without a result. */
   findTotalShards(options: NativeOptions, timeout: number | undefined, resolve: (count: number) => void,
                   reject: (error: NativeError) => void): () => void;

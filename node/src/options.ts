@@ -158,7 +158,7 @@ export interface WatchKeyOptions extends WatchOptions {
 }
 
 export interface CloseOptions {
-  /** The time that pending calls get; default 5 s. If it is given, it also limits the wait for shards that are being opened. */
+  /** The time that pending calls get; default 5 s. It does not limit the wait for shards that are being opened. */
   grace?: Duration | undefined;
 }
 

@@ -151,7 +151,7 @@ export async function startServer(options: ServerOptions = {}): Promise<Server> 
 async function recordShards(httpAddress: string, shards: number): Promise<void> {
   const url = `http://${httpAddress}/kv/${encodeURIComponent('norikv-client/lock/1423588')}`;
   const put = request(url, { method: 'PUT', agent: false, signal: AbortSignal.timeout(1000) });
-  put.end(`version=1;state=free;shards=${shards};max_shards=${shards};`);
+  put.end(`version=1;state=free;shards=${shards};`);
   await once(put, 'response').then(([response]) => response.resume(), () => {});
 }
 

@@ -261,11 +261,11 @@ test('the service of the README does not buffer a body of any size', bounded, as
   assert.equal((await put(`${address}/large`, `"${'x'.repeat(130_000)}"`)).statusCode, 200);
 });
 
-test('at SIGTERM the service of the README answers a pending write, ends its streams and exits', bounded, async (t) => {
+test('at a SIGTERM that arrives twice the service of the README answers a pending write, ends its streams and exits', bounded, async (t) => {
   const { child, address } = await service(t, url, `
     const put = client.put.bind(client);
     client.put = (...words) => {
-      process.kill(process.pid, 'SIGTERM');
+      process.once('SIGTERM', () => process.kill(process.pid, 'SIGTERM')).kill(process.pid, 'SIGTERM');
       return put(...words);
     };`);
   const exited = once(child, 'exit');

@@ -43,7 +43,7 @@ struct Client::Impl {
     else if (thread != nullptr)
       core->close_after_turn({});
     else
-      core->close({.grace = Duration{0}, .await_openings = true}, {});
+      core->close({.grace = Duration{0}}, {});
     if (thread != nullptr) thread->join();  // callbacks may still use the core, so destroy it after the join
   }
 };
@@ -160,20 +160,6 @@ void Client::wait_ready(ReadyOptions options, ReadyCallback callback) {
   if (impl_ == nullptr) return fail_closed(callback);
   impl_->core->wait_ready(std::move(options), std::move(callback));
 }
-
-void Client::ask_fail_fast(UniqueFunction<void(Result<void>, Duration)> callback) {
-  impl_->core->ask_fail_fast(std::move(callback));
-}
-
-void Client::expect_program_to_stay() { impl_->core->expect_program_to_stay(); }
-
-void Client::close_after_turn(Task callback) { impl_->core->close_after_turn(std::move(callback)); }
-
-void Client::ask_awaits_openings(UniqueFunction<void(bool)> callback) {
-  impl_->core->ask_awaits_openings(std::move(callback));
-}
-
-void Client::name_slow_loop(Error& error, std::string_view key) const { impl_->core->name_slow_loop(error, key); }
 
 std::shared_ptr<const ClusterView> Client::cluster() const {
   return impl_ == nullptr ? std::make_shared<const ClusterView>() : impl_->core->cluster();

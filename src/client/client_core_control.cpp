@@ -96,12 +96,10 @@ Result<void> ClientCore::set_nodes(std::vector<std::string> nodes) {
 
 void ClientCore::close(CloseOptions options, Task callback) {
   const Duration period = std::clamp(options.grace.value_or(options_.timeout), Duration{0}, max_duration);
-  const auto openings =
-      options.grace && !options.await_openings ? core::LateOpenings::cancel : core::LateOpenings::await;
-  enter([this, period, openings, callback = std::move(callback)](Context context) mutable {
+  enter([this, period, callback = std::move(callback)](Context context) mutable {
     if (context == Context::after_close) return run_after_close(callback);
     shutdown_.add_callback(std::move(callback));
-    begin_close(period, openings);
+    begin_close(period);
   });
 }
 
@@ -111,7 +109,7 @@ void ClientCore::close_after_turn(Task callback) {
     constexpr Duration longest_turn = std::chrono::seconds{5};
     if (context == Context::after_close) return run_after_close(callback);
     shutdown_.add_callback(std::move(callback));
-    begin_close(session_.has_work_of_user() ? Duration{0} : longest_turn, core::LateOpenings::await);
+    begin_close(session_.has_work_of_user() ? Duration{0} : longest_turn);
   });
 }
 

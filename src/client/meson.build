@@ -11,7 +11,7 @@ if h2_enabled
 endif
 
 norikv_client = static_library('norikv_client',
-  files('client_core_bulk.cpp', 'client.cpp', 'client_core.cpp', 'client_core_control.cpp', 'client_core_operations.cpp',
+  files('client_core_bulk.cpp', 'client.cpp', 'client_access.cpp', 'client_core.cpp', 'client_core_control.cpp', 'client_core_operations.cpp',
         'client_core_room.cpp', 'scope.cpp', 'services.cpp', 'connections/stream_mover.cpp', 'connections/tls.cpp',
         'connections/tls_files.cpp', 'connections/token_reply.cpp', 'connections/transports.cpp', 'events/events.cpp',
         'events/key_watches.cpp', 'events/observer_link.cpp', 'events/shared_view.cpp', 'events/slot.cpp',

@@ -6,6 +6,7 @@
 #include <uv.h>
 
 #include <norikv/client.hpp>
+#include <norikv/detail/client_access.hpp>
 
 #include "client/client_core.hpp"
 #include "client/scope_state.hpp"
@@ -163,7 +164,7 @@ class ShardFinder {
     uv_timer_stop(&timer_);
     // A number that has been found is recorded for other programs, which takes up to three writes.
     const Duration grace = *result_ ? std::chrono::seconds{2} : Duration{0};
-    if (temporary_) return temporary_->close({.grace = grace, .await_openings = true}, [this] { close_timer(); });
+    if (temporary_) return temporary_->close({.grace = grace}, [this] { close_timer(); });
     close_timer();
   }
 
@@ -220,9 +221,9 @@ Result<std::uint32_t> Client::find_total_shards(ClientOptions options, const Con
   return result;
 }
 
-void Client::count_shards(const ConnectOptions& how, ShardCountCallback callback) {
-  post([this, how, callback = std::move(callback)]() mutable {
-    detail::ShardFinder::start(*this, how, std::move(callback));
+void detail::ClientAccess::count_shards(Client& client, const ConnectOptions& how, ShardCountCallback callback) {
+  client.post([&client, how, callback = std::move(callback)]() mutable {
+    ShardFinder::start(client, how, std::move(callback));
   });
 }
 

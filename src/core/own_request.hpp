@@ -44,6 +44,7 @@ struct OwnAnswer {
   Status status = Status::unreached;
   std::optional<Entry> entry{};  ///< Of a read.
   Version version{};             ///< Of a write.
+  bool is_flushing = false;      ///< The shard has `refused` it because of a slow flush.
 };
 
 }  // namespace norikv::core

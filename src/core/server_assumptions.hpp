@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <string_view>
 
 #include <norikv/types.hpp>
 
@@ -114,8 +115,12 @@ inline constexpr Duration shortest_restart = std::chrono::milliseconds{500};
 /// cancelled, the replay of the shard's log runs on and is then dropped, which can damage the shard.
 [[nodiscard]] constexpr bool opens_on_request(std::uint32_t shard) { return shard != 0; }
 
-/// How long that request is left running. Measured: 3 s after 50,000 small writes, and after SIGKILL about 0.7 s of CPU
-/// time for any shard.
+/// How long that request is left running. Measured: a replay takes up to 120 us of CPU time for each write, so the
+/// 880,000 small writes that survive a restart need over 100 s, and several times that on a busy machine.
+inline constexpr Duration opening_timeout = std::chrono::minutes{15};
+
+/// For so long an opening, or another delay with a known cause, can extend a timeout. Measured: an opening takes 3 s
+/// after 50,000 small writes, and after SIGKILL about 0.7 s of CPU time for any shard.
 inline constexpr Duration longest_opening = std::chrono::seconds{60};
 
 /// A shard that has just been opened refuses requests for at least this long, which is its shortest election timeout.
@@ -132,6 +137,15 @@ inline constexpr std::uint32_t rounds_of_an_election = 16;
 
 /// Two nodes that claim a shard for this long are not in an election: three views, and three times the longest above.
 inline constexpr Duration lasting_rivalry = std::chrono::seconds{3};
+
+// --- flushes ---
+
+/// A shard applies no write while it flushes, and fails its reads with this text if that takes more than 150 ms.
+inline constexpr std::string_view text_of_slow_flush = "Timeout waiting for state machine to apply";
+
+/// For so long such failures keep a client waiting for the lock. Measured: the first flush after a restart holds the
+/// whole replayed log, and took 2.6 s for 40 MB on a busy machine.
+inline constexpr Duration longest_flush = std::chrono::seconds{60};
 
 // --- topology views ---
 

@@ -15,6 +15,7 @@
 
 #include <norikv/client.hpp>
 #include <norikv/cluster.hpp>
+#include <norikv/detail/client_access.hpp>
 #include <norikv/options.hpp>
 
 #include "core/cluster/lockouts.hpp"
@@ -27,6 +28,7 @@
 #include "core/environment.hpp"
 #include "core/estimates/capacity.hpp"
 #include "core/estimates/stall_clock.hpp"
+#include "core/openings/opening_wait.hpp"
 #include "core/operations/observer_feed.hpp"
 #include "core/operations/operations.hpp"
 #include "core/operations/retry_budget.hpp"
@@ -44,9 +46,6 @@ struct LoopFacts {
   bool has_own_thread = false;
   WritePipeline::ExcludedTime time_in_repeated_turns{};
 };
-
-/// What a close does with the requests that are still opening shards when its grace period is over.
-enum class LateOpenings : bool { cancel, await };
 
 /// The client's state machine: no clock, no thread, no socket. An input changes state and appends to two lists, actions
 /// and deliveries, which the driver (`ClientCore`, or a test) executes after the input has returned. [one thread]
@@ -104,7 +103,7 @@ class Session {
   /// Takes the place of `advance_to` in a turn in which the timers must wait.
   void on_turn_without_timers(TimePoint now) { outages_.on_turn(now); }
   /// Rejects new operations, and fails pending ones after `grace`. A second call can only shorten the close.
-  void close(Duration grace, TimePoint now, LateOpenings late_openings = LateOpenings::cancel);
+  void close(Duration grace, TimePoint now);
 
   // Flow control (session_stalls.cpp). Unless the driver starts the stall clock, it never stops.
   [[nodiscard]] Capacity& capacity() { return capacity_; }
@@ -167,13 +166,16 @@ class Session {
   /// Whether it would like to, but can't.
   [[nodiscard]] bool lacks_lock() const;
   /// Whether a request may be opening a shard on a node that is alive. The program should not end then.
-  [[nodiscard]] bool awaits_openings() const { return awaits_openings_; }
+  [[nodiscard]] bool awaits_openings() const { return opening_wait_.is_waiting(); }
+  /// Those requests.
+  [[nodiscard]] std::vector<detail::AwaitedOpening> awaited_openings() const;
   /// Whether any callback is outstanding, it `awaits_openings`, or one of the client's own keys has to be restored.
   [[nodiscard]] bool busy() const;
   /// Whether an operation or a bulk call is pending.
   [[nodiscard]] bool has_work_of_user() const { return !operations_.has_only_background_reads(); }
   /// Whether this token request is still needed.
   [[nodiscard]] bool awaits(AskId id) const { return tokens_.asking(id) && !(closing_.begun && operations_.idle()); }
+  [[nodiscard]] std::string last_token() const { return tokens_.last(); }
   [[nodiscard]] bool is_closing() const { return closing_.begun; }
   /// Whether `close` was called and nothing is left to do, so that the transport can be closed.
   [[nodiscard]] bool closed() const { return has_ended_operations() && !has_own_work(); }
@@ -232,7 +234,6 @@ class Session {
   }
   void schedule_end_of_grace(TimePoint at);
   void end_grace(TimePoint now);
-  [[nodiscard]] TimePoint end_of_wait_for_openings() const;
   [[nodiscard]] bool try_continue_close(TimePoint now);
 
   // session_requests.cpp: what happens beside a request that is slow
@@ -283,6 +284,8 @@ class Session {
   void resume_opening_waiter(OpId id);
   void review_openings(TimePoint now);
   void on_opening_timer(CallId id, TimePoint now);
+  [[nodiscard]] std::optional<TimePoint> last_view_for(CallId opening) const;
+  void update_opening_wait(TimePoint now);
   [[nodiscard]] bool has_only_recent_openings(std::size_t node, const Request& request) const;
   [[nodiscard]] std::optional<std::size_t> opening_node(const Operation& op, TimePoint now) const;
 
@@ -393,7 +396,6 @@ class Session {
     bool has_grace_ended = false;
     TimePoint grace_ends = TimePoint::max();
     TimerId timer;
-    TimePoint cancels_openings_at = TimePoint::max();
     bool has_ended_streams = false;
     bool has_ended_own_work = false;  // it is done, or has run out of time
     TimerId own_work_timer;
@@ -412,6 +414,7 @@ class Session {
   Operations operations_;
   Calls calls_;
   Openings openings_;
+  OpeningWait opening_wait_{env_};
   OpeningLocks locks_;
   Router router_;
   Capacity capacity_;
@@ -426,9 +429,8 @@ class Session {
   Closing closing_;
   TimerId own_requests_timer_;
   std::vector<DelayedWrite> delayed_writes_;
-  std::optional<TimePoint> own_requests_due_;  // when that timer fires
-  std::vector<OpId> reads_for_turn_;           // see `leave_read_for_turn`; some may have ended
-  bool awaits_openings_ = false;
+  std::optional<TimePoint> own_requests_due_;               // when that timer fires
+  std::vector<OpId> reads_for_turn_;                        // see `leave_read_for_turn`; some may have ended
   std::uint64_t own_reads_ = 0;                             // so far
   OpId search_read_{};                                      // the latest read of the search for the number of shards
   std::uint32_t total_shards_ = shard_knowledge().total();  // under which the operations have their shards

@@ -102,6 +102,8 @@ void Session::on_timer(const TimerToken& token, TimePoint now) {
       return calls_.mark_changed(token.subject);
     case TimerKind::opening:
       return on_opening_timer(CallId{token.subject}, now);
+    case TimerKind::opening_wait:
+      return opening_wait_.on_timer(now);
     case TimerKind::own_requests:
       return;  // `run` follows
     case TimerKind::own_work_end:
@@ -134,12 +136,10 @@ void Session::on_timer(const TimerToken& token, TimePoint now) {
   }
 }
 
-void Session::close(Duration grace, TimePoint now, LateOpenings late_openings) {
+void Session::close(Duration grace, TimePoint now) {
   const TimePoint ends = now + grace;
   if (!std::exchange(closing_.begun, true)) readiness_.fail_all(ErrorCode::closed, "the client was closed");
   sleeps_.fail_all(ErrorCode::closed, "the client was closed");
-  if (late_openings == LateOpenings::cancel)
-    closing_.cancels_openings_at = std::min(closing_.cancels_openings_at, ends);
   if (ends < closing_.grace_ends) {
     closing_.grace_ends = ends;
     if (grace <= Duration{0})
@@ -166,26 +166,13 @@ void Session::end_grace(TimePoint now) {
   for (const OpId id : operations_.ids()) fail(id, ErrorCode::closed, "the client was closed", now);
 }
 
-/// A cancelled opening can damage its shard, so a program waits for its openings while views show that their node is
-/// alive. Each also has its own time limit.
-TimePoint Session::end_of_wait_for_openings() const {
-  TimePoint end{};
-  for (std::size_t node = 0; node < cluster_state().index_count(); ++node) {
-    const std::optional<TimePoint> view = openings_.count(node) > 0 ? streams_.last_view(node) : std::nullopt;
-    const auto is_awaited = [&](CallId id) { return calls_.at(id).node == node && !calls_.at(id).is_overtaken; };
-    if (view && std::ranges::any_of(openings_.calls(), is_awaited))
-      end = std::max(end, *view + 2 * env_.options.connection.silence);
-  }
-  return std::min(end, closing_.cancels_openings_at);
-}
-
 /// The streams go on until the end, because writes, turns and the wait for openings need their views.
 bool Session::try_continue_close(TimePoint now) {
   if (is_grace_needless()) {
     end_grace(now);
     return true;
   }
-  if (!closing_.has_grace_ended || awaits_openings_ || std::exchange(closing_.has_ended_streams, true)) return false;
+  if (!closing_.has_grace_ended || awaits_openings() || std::exchange(closing_.has_ended_streams, true)) return false;
   streams_.close();
   lockouts_.close();
   topology_.close();
@@ -215,7 +202,7 @@ bool Session::lacks_lock() const {
 bool Session::busy() const {
   if (!operations_.has_only_background_reads() || !env_.out.deliveries.empty()) return true;
   if (!readiness_.empty() || !sleeps_.empty()) return true;
-  return !closing_.has_ended_own_work && (awaits_openings_ || locks_.is_finishing() || offsets_.is_busy());
+  return !closing_.has_ended_own_work && (awaits_openings() || locks_.is_finishing() || offsets_.is_busy());
 }
 
 Session::Held Session::held() const {

@@ -115,7 +115,7 @@ std::optional<Error> Session::error_so_far(OpId id, ErrorCode code, std::string_
   return report_error(*facts);
 }
 
-/// A read that may be opening its shard has no failed attempt for a minute, so the nodes' health counts too.
+/// A read that may be opening its shard has no failed attempt for minutes, so the nodes' health counts too.
 std::optional<Error> Session::present_failure(OpId id, TimePoint now) {
   std::optional<ErrorFacts> facts = facts_so_far(id, ErrorCode::deadline_exceeded, {}, now);
   if (!facts || (facts->attempts.empty() && !facts->has_only_down_nodes)) return std::nullopt;

@@ -24,7 +24,8 @@ OwnAnswer answer_of(const CallRecord& call, const Reply& reply) {
     // A proxy that permits only certain keys may also call the key invalid.
     if (verdict.code == ErrorCode::permission_denied || verdict.code == ErrorCode::invalid_argument)
       return {Status::denied};
-    if (comes_from_shard(verdict)) return {Status::refused};
+    if (comes_from_shard(verdict))
+      return {.status = Status::refused, .is_flushing = reply.message.contains(server::text_of_slow_flush)};
     return {verdict.failure == Failure::permanent ? Status::rejected : Status::unreached};
   }
   if (!reply.body) return {};
@@ -49,9 +50,8 @@ CallId large_write_in_flight(const Calls& calls, std::size_t node, std::uint32_t
 
 /// Returns whether there is more to do for `run`.
 bool Session::run_own_requests(TimePoint now) {
-  const TimePoint awaited_until = openings_.empty() ? now : end_of_wait_for_openings();
-  awaits_openings_ = now < awaited_until;
-  std::optional<TimePoint> wake = awaits_openings_ ? std::optional{awaited_until} : std::nullopt;
+  update_opening_wait(now);
+  std::optional<TimePoint> wake;
   if (!closing_.has_ended_own_work) {
     for (auto& [index, node] : locks_.nodes()) {
       if (run_lock(index, node, wake, now)) return true;

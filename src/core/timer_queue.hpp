@@ -22,6 +22,7 @@ enum class TimerKind : std::uint8_t {
   lane,
   node_slot,
   opening,       // checks a request that may be opening a shard
+  opening_wait,  // checks for how long a node that opens a shard has sent no view
   own_requests,  // the lock or a measurement has its next request
   own_work_end,  // a close stops waiting for them
   view,          // processes the next slice of a view

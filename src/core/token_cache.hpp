@@ -38,6 +38,9 @@ class TokenCache {
   [[nodiscard]] bool is_replaced(std::uint64_t generation) const { return generation != generation_; }
   [[nodiscard]] const std::string& metadata_key() const { return options_.metadata_key; }
 
+  /// The latest token, without its prefix; empty if there has been none.
+  [[nodiscard]] std::string last() const { return recent_.empty() ? std::string{} : recent_.back(); }
+
   /// A request for the source. `take_ask` returns each one once.
   struct Ask {
     AskId id{};

@@ -21,9 +21,9 @@ void Flow::cancel(std::uint64_t id, TimePoint now) {
   if (!bulks_.try_cancel(id, now)) submitter_.cancel(core::OpId{id}, now);
 }
 
-void Flow::close(Duration grace, TimePoint now, core::LateOpenings late_openings) {
+void Flow::close(Duration grace, TimePoint now) {
   waiters_.close(was_closed());
-  session_.close(grace, now, late_openings);
+  session_.close(grace, now);
   bulks_.close(now + grace, now);
 }
 

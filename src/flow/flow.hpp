@@ -25,7 +25,7 @@ class Flow {
   /// Cancels an operation or a bulk call.
   void cancel(std::uint64_t id, TimePoint now);
   /// Closes the session too.
-  void close(Duration grace, TimePoint now, core::LateOpenings late_openings = core::LateOpenings::cancel);
+  void close(Duration grace, TimePoint now);
 
   /// Starts waiting work, and returns the number of jobs that have started. Call it after the deliveries of each turn.
   std::size_t run(TimePoint now);

@@ -53,7 +53,7 @@ TEST_CASE("An opening goes on when its operation is cancelled") {
 }
 
 TEST_CASE("An opening outlasts timeouts") {
-  const Cluster cluster = start({.opening = 1h});
+  Cluster cluster = start({.opening = 1h});
   Guest guest{cluster};
   REQUIRE(guest.ready());
   const auto read = guest.get(key_of(1), {.timeout = 200ms});
@@ -65,11 +65,12 @@ TEST_CASE("An opening outlasts timeouts") {
   CHECK_FALSE(written.error().maybe_applied);
   CHECK(cluster.counters().openings == 1);
   CHECK(cluster.counters().cancelled_openings == 0);
-  CHECK(guest.close({.grace = 0s}));
+  cluster.stop(0);
+  CHECK(guest.close());
 }
 
 TEST_CASE("The openings of two clients overlap") {
-  const Cluster cluster = start({.opening = 1h});
+  Cluster cluster = start({.opening = 1h});
   const auto open = [&](Guest& guest) {
     const std::uint64_t before = cluster.counters().openings;
     guest->get(key_of(1), GetOutcome{}.callback());
@@ -79,7 +80,8 @@ TEST_CASE("The openings of two clients overlap") {
   open(first);
   open(second);
   CHECK(cluster.counters().overlapping_openings == 1);
-  for (Guest* const guest : {&first, &second}) CHECK(guest->close({.grace = 0s}));
+  cluster.stop(0);
+  for (Guest* const guest : {&first, &second}) CHECK(guest->close());
 }
 
 }  // namespace norikv::opening_test

@@ -33,8 +33,7 @@ void set_lock(const Cluster& cluster, const std::string& fields) {
 }
 
 bool records(const Cluster& cluster, std::uint32_t shards) {
-  const std::string number = std::to_string(shards);
-  return lock_of(cluster).ends_with(";shards=" + number + ";max_shards=" + number + ";");
+  return lock_of(cluster).ends_with(";shards=" + std::to_string(shards) + ";");
 }
 
 /// Opens all shards, and returns when the views list them.
@@ -77,7 +76,7 @@ TEST_CASE("Of short programs that never call close, only the first one writes th
 
 TEST_CASE("A program waits for its opening however it ends, and then releases the lock") {
   const Cluster cluster = start({.view_interval = 100ms, .opening = 2s});
-  const std::string_view end = GENERATE("own thread", "close", "destructor", "end of the loop");
+  const std::string_view end = GENERATE("own thread", "close", "grace period", "destructor", "end of the loop");
   CAPTURE(end);
   if (end == "own thread") {
     CHECK(ended(client_of(cluster).get(key_of(1), {.timeout = 1s})) == "deadline_exceeded");
@@ -87,6 +86,7 @@ TEST_CASE("A program waits for its opening however it ends, and then releases th
     client->get(key_of(1), {.timeout = 1s}, [&](const auto& read) {
       CHECK(ended(read) == "deadline_exceeded");
       if (end == "close") client->close();
+      if (end == "grace period") client->close({.grace = 0s});
       if (end == "destructor") client.reset();
     });
     REQUIRE(runner.run_until_idle());
@@ -97,13 +97,13 @@ TEST_CASE("A program waits for its opening however it ends, and then releases th
   CHECK(is_free(cluster));
 }
 
-TEST_CASE("A grace period cancels an opening, and the client releases the lock") {
-  const Cluster cluster = start({.opening = 1h});
+TEST_CASE("A close stops waiting for an opening when the cluster has stopped") {
+  Cluster cluster = start({.view_interval = 100ms, .opening = 1h});
   Guest guest{cluster};
   CHECK(ended(guest.get(key_of(1), {.timeout = 2s})) == "deadline_exceeded");
-  REQUIRE(guest.close({.grace = 100ms}));
-  CHECK(is_free(cluster));
-  CHECK(guest.loop().run_until([&] { return cluster.counters().cancelled_openings == 1; }));
+  REQUIRE(cluster.counters().openings == 1);
+  cluster.stop(0);
+  CHECK(guest.close());
 }
 
 TEST_CASE("A count of the shards that times out waits for its openings") {

@@ -16,7 +16,9 @@ class Step(NamedTuple):
 
 
 # Each of these must mirror a step that CHANGELOG.md gives under "Unreleased".
-STEPS: list[Step] = []
+STEPS: list[Step] = [
+    Step("examples/*.cpp", ", .await_openings = true", ""),
+]
 
 
 def copy_with_steps(source: Path, copy: Path, steps: list[Step]) -> None:

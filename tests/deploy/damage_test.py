@@ -172,7 +172,7 @@ class Crash(WithData):
 
 class DroppedEngine(WithData):
     def test_during_start(self) -> None:
-        """no client is admitted after the server has dropped an engine, unless the user has chosen to serve damaged data"""
+        """no client is admitted after the server has dropped an engine, not even if damaged data is served"""
         self.stop()
         (self.folder / "first-words").write_text(READY + DROPPED)
         (self.folder / "hold-warm").touch()
@@ -183,7 +183,11 @@ class DroppedEngine(WithData):
         self.assertNotIn("proxy starts", self.events())
         (self.folder / "events").write_text("")
         self.refused("dropped a shard's engine", status=REFUSED)
+        (self.folder / "first-words").unlink()
         self.start(NORIKV_DAMAGED_DATA="serve")
+        Path(f"/proc/{self.script.child('server.yaml')}/fd/1").write_text(READY + DROPPED)
+        wait_until(lambda: self.script.process.poll() is not None, "the script ends", seconds=20)
+        self.assertEqual(self.script.wait(), 1)
 
     def test_while_serving(self) -> None:
         """a server that drops an engine while it serves clients is stopped"""

@@ -54,7 +54,7 @@ class Files(unittest.TestCase):
             self.check([tools / "kubernetes-validate", "--strict"], "kubernetes.yaml", (DEPLOY / "kubernetes.yaml").read_text(), key)
 
     def test_settings(self):
-        """each file sets only variables that the script reads, and allows a server with 32 shards its time to stop"""
+        """each file sets only variables that the script reads, and allows a server with 32 shards its time to stop during an opening"""
         known = set(re.findall(r"\$\{(NORIKV_\w+):-", (DEPLOY / "norikv-start").read_text()))
         for name, stop_time in [("norikv.service", "TimeoutStopSec"), ("compose.yaml", "stop_grace_period"),
                                 ("kubernetes.yaml", "terminationGracePeriodSeconds")]:
@@ -63,7 +63,7 @@ class Files(unittest.TestCase):
                 self.assertLessEqual(set(re.findall(r"NORIKV_\w+", text)), known)
                 self.assertIn("NORIKV_LISTEN", text)
                 shards, seconds = (int(re.search(rf"{key}\D+(\d+)", text)[1]) for key in ("NORIKV_SHARDS", stop_time))
-                self.assertGreaterEqual(seconds, 20 + 10 * max(shards, 32))
+                self.assertGreaterEqual(seconds, 20 + 10 * max(shards, 32) + 15 * 60)
 
     def test_start_limit(self) -> None:
         """the slowest failing starts reach the unit's start limit"""

@@ -258,6 +258,20 @@ class Service(Case):
                          [[], [200], [204], [204]])
         self.assertEqual(self.service.process.wait(PATIENCE), 0, self.service.log())
 
+    def test_second_signal(self) -> None:
+        """a signal that arrives twice counts once, and a later one ends the process"""
+        upload = self.connect(request("PUT", "/keys/c", "12")[:-1])
+        self.assertEqual(self.service.call("GET", "/keys/c")[0], 404)  # The service has read the upload's start by now.
+        # The two signals differ and arrive together, so that neither the kernel nor a slow machine changes the case.
+        for number in (signal.SIGSTOP, signal.SIGTERM, signal.SIGINT, signal.SIGCONT):
+            self.service.process.send_signal(number)
+        wait_until(lambda: not listens(self.service.address), "the port is closed")
+        with self.assertRaises(subprocess.TimeoutExpired):
+            self.service.process.wait(0.6)
+        self.service.process.terminate()
+        self.assertEqual(self.service.process.wait(PATIENCE), -signal.SIGTERM)
+        upload.close()
+
     def test_exception(self) -> None:
         """an exception in a handler is logged and answered with 500, and the service continues"""
         service = self.use(HttpService(self.url, BUILD / "tests" / "examples" / "throwing_service"))

@@ -1,9 +1,11 @@
 // `one_get URL KEY END` reads a key, prints "ok" or the error, and ends in one of the usual ways: `blocking`, `close`,
-// `destroy`, `run` (the loop runs to its end) or `exit`.
+// `grace`, `pause` (it blocks its loop before the close), `destroy`, `run` (the loop runs to its end) or `exit`.
+#include <chrono>
 #include <cstdlib>
 #include <iostream>
 #include <optional>
 #include <string_view>
+#include <thread>
 
 #include <norikv/blocking.hpp>
 
@@ -28,7 +30,9 @@ int main(int count, char** arguments) {
   std::optional client{norikv::Client::from_url(uv_default_loop(), arguments[1]).value()};
   client->get(arguments[2], [&](const auto& found) {
     print(found);
-    if (end == "close") client->close();
+    if (end == "pause") std::this_thread::sleep_for(std::chrono::milliseconds{6500});  // beyond the wait for a view
+    if (end == "close" || end == "pause") client->close();
+    if (end == "grace") client->close({.grace = norikv::Duration{0}});
     if (end == "destroy") client.reset();
     if (end == "exit") client->post([] { std::_Exit(0); });
   });

@@ -36,7 +36,7 @@ class Replays(Case):
             package = BUILD / "tests" / "real" / "replays-package"
             subprocess.check_output([sys.executable, ROOT / "node" / "package.py", package, addon])
             node = ["node", "--expose-gc", ROOT / "tests" / "real" / "one_get.cjs", package / "dist"]
-            found += [(node, end) for end in ends if end not in ("blocking", "destroy")]
+            found += [(node, end) for end in ends if end not in ("blocking", "pause", "destroy")]
         return found
 
     def await_replay(self):
@@ -50,14 +50,16 @@ class Replays(Case):
 
     def test_programs(self):
         """a program gets its timeout at once, and waits for the replay however it ends"""
-        for command, end in self.programs("blocking", "close", "destroy", "run", "collect"):
+        for command, end in self.programs("blocking", "close", "grace", "pause", "destroy", "run", "collect", "exit"):
+            if (command, end) == ([ONE_GET], "exit"):
+                continue  # Only Node can wait at an exit.
             with self.subTest(program=command[0], end=end):
                 self.server.do("restart")
                 with self.server.slow_opening(1):
                     program = self.start(*command, f"{self.url}?timeout=1s", SLOW_KEY, end)
                     self.assertIn("out of time", program.stdout.readline())
                     self.await_replay()
-                    time.sleep(SLOW_REPLAY if end == "close" else 2)
+                    time.sleep({"close": SLOW_REPLAY, "pause": 8}.get(end, 2))
                     self.assertIsNone(program.poll())
                 self.assertEqual(program.wait(PATIENCE), 0)
                 self.check_no_replay_was_cancelled()

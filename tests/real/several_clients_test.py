@@ -38,7 +38,7 @@ class Openings(Case):
         time.sleep(2)  # until a view lists the shard
         get(server, KEY_OF_SHARD_1)
         recorded = get(server, LOCK)
-        self.assertRegex(recorded, "state=free.*max_shards=2;")
+        self.assertRegex(recorded, "state=free.*;shards=2;")
         get(server, KEY_OF_SHARD_1)
         self.assertEqual(get(server, LOCK), recorded)
 

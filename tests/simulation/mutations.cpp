@@ -40,7 +40,7 @@ std::string other_node(const core::Call& call, const Mutant& mutant) {
 /// Replaces the reply with this error status.
 void fail(core::Reply& reply, Code status) { reply = {reply.id, status, "Changed", Sent::unknown, {}, {}}; }
 
-bool opens(const core::Call& call) { return call.deadline - call.decided >= 1min; }
+bool opens(const core::Call& call) { return call.deadline - call.decided >= 15min; }
 
 /// The read that preceded the operation's latest write; null if there is none.
 const ObservedRequest* first_read(const OperationRecord& operation) {

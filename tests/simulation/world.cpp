@@ -80,9 +80,9 @@ class World {
     for (const std::unique_ptr<Users>& users : users_) users->stop();
     if (!scenario_.leaders_possible) return pass(6s);
     pass(6s);
-    // An opening that has vanished looks like a slow one, and holds its shard for up to a minute.
+    // An opening that has vanished looks like a slow one, and holds its shard for up to 15 minutes.
     const auto waits = [](const std::unique_ptr<Host>& host) { return host->network().has_vanished_calls(); };
-    if (std::ranges::any_of(hosts_, waits)) pass(1min);
+    if (std::ranges::any_of(hosts_, waits)) pass(15min);
     for (std::size_t client = 0; client < hosts_.size(); ++client) {
       if (!hosts_[client]->closing()) users_[client]->try_everything(20s);
     }
@@ -95,6 +95,10 @@ class World {
       if (!host->closing()) host->close(dice_.chance(0.5) ? 0s : 500ms);
     }
     pass(5s);
+    // A close waits for openings. One that has vanished takes its whole time, unless a view lists its shard.
+    const auto waits = [](const std::unique_ptr<Host>& host) { return host->session().awaits_openings(); };
+    for (const TimePoint end = agenda_.now() + 15min; std::ranges::any_of(hosts_, waits) && agenda_.now() < end;)
+      pass(5s);
     std::vector<const ObservedOperation*> operations;
     for (const std::unique_ptr<Host>& host : hosts_) {
       host->separate_corrections();

@@ -35,7 +35,7 @@ struct FlowMutation;
 enum class SharedDefect : std::uint8_t {
   none,
   no_own_keys,       ///< They neither take the lock for openings nor measure offsets.
-  cancels_openings,  ///< Their close does not wait for openings.
+  cancels_openings,  ///< They disconnect at once, instead of waiting for their openings.
 };
 /// Several programs on one server that opens its shards slowly. [any thread]
 [[nodiscard]] Report run_shared_seed(std::uint64_t seed, Tracing tracing = Tracing::off,

@@ -183,7 +183,7 @@ struct OnWire {
   bool corrects = false;  ///< It is a correction, or its copy, and has started beside a write of its operation.
 
   /// Whether it has the time to open its shard.
-  [[nodiscard]] bool opens() const { return method == a_get && deadline - started == std::chrono::minutes{1}; }
+  [[nodiscard]] bool opens() const { return method == a_get && deadline - started == std::chrono::minutes{15}; }
   [[nodiscard]] bool is_about(const Submitted& operation) const { return about == operation.id(); }
 };
 
@@ -249,8 +249,8 @@ class Script {
   void when_told(const Submitted& operation, std::function<void()> then) { operation.state_->then = std::move(then); }
   Called drain();
   Readiness wait_ready(Need need, Duration timeout = std::chrono::seconds{5});
-  void close(Duration grace = Duration{0}, core::LateOpenings late_openings = core::LateOpenings::cancel) {
-    session_.close(grace, now_, late_openings);
+  void close(Duration grace = Duration{0}) {
+    session_.close(grace, now_);
     settle();
   }
 

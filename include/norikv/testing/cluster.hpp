@@ -120,7 +120,8 @@ struct ClusterConfig {
   /// Seed for `WriteLoss::measured`.
   std::uint64_t random_seed = 1;
   /// How long a node takes to open a shard other than 0 after each start (profiles norikv and electing). Each get, put
-  /// or remove that finds the shard closed opens it for itself; the work is lost if the request ends earlier.
+  /// or remove that finds the shard closed opens it for itself; the work is lost if the request ends earlier. A
+  /// client's close waits for its openings, so `stop` the node first if this time is long.
   Duration opening{0};
 };
 

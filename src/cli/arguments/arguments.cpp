@@ -195,13 +195,13 @@ Subcommand bench_entry(CLI::App& program) {
 
 Subcommand warm_entry(CLI::App& program) {
   // As long as the client waits for one opening.
-  constexpr auto timeout = std::chrono::seconds{60};
+  constexpr auto timeout = std::chrono::minutes{15};
   CLI::App& app = add_command(program, "warm", "Wait for the server, and open each shard once", help::warm_more);
   const CLI::Option* many = add_allow_many(app);
   SharedOptions own;
   own.add_nodes(app);
   own.shards = add_text(app, "--shards", "N", "The number to open if the server sends no views [NORIKV_SHARDS]");
-  own.add_timeout(app, "How long to wait for the server, and for each shard [60s]");
+  own.add_timeout(app, "How long to wait for the server, and for each shard [15m]");
   own.add_json(app);
   own.add_no_progress(app);
   own.add_security(app);

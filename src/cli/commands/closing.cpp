@@ -1,8 +1,10 @@
 #include "cli/commands/closing.hpp"
 
+#include <future>
 #include <utility>
 
-#include "cli/commands/client_access.hpp"
+#include <norikv/detail/client_access.hpp>
+
 #include "cli/commands/connect.hpp"
 
 namespace norikv::cli {
@@ -11,16 +13,30 @@ namespace {
 /// A new shard opens in less time, and needs no explanation.
 constexpr Duration longest_silent_wait = std::chrono::seconds{1};
 
+std::future<void> begin_close(Client& client) {
+  std::promise<void> closed;
+  std::future<void> result = closed.get_future();
+  detail::ClientAccess::close_after_turn(client, [closed = std::move(closed)]() mutable { closed.set_value(); });
+  return result;
+}
+
+bool awaits_openings(Client& client) {
+  std::promise<bool> awaits;
+  std::future<bool> result = awaits.get_future();
+  detail::ClientAccess::ask_awaits_openings(
+      client, [awaits = std::move(awaits)](bool answer) mutable { awaits.set_value(answer); });
+  return result.get();
+}
+
 void close_and_wait(Client& client, const Stop& stop, Format format) {
-  const std::future<void> closed = detail::CommandAccess::close_after_turn(client);
+  const std::future<void> closed = begin_close(client);
   const TimePoint explain_at = TimePoint::clock::now() + longest_silent_wait;
   bool has_ended_turn = false;
   bool has_explained = false;
   do {
-    if (stop.requested() && !std::exchange(has_ended_turn, true))
-      client.close({.grace = Duration{0}, .await_openings = true});
+    if (stop.requested() && !std::exchange(has_ended_turn, true)) client.close({.grace = Duration{0}});
     const bool is_noticed = has_ended_turn || TimePoint::clock::now() >= explain_at;
-    if (has_explained || !is_noticed || !detail::CommandAccess::awaits_openings(client)) continue;
+    if (has_explained || !is_noticed || !awaits_openings(client)) continue;
     has_explained = true;
     write_note(
         "waiting for the server to open a shard, because cancelling that can damage its data; only a second Ctrl-C "

@@ -17,7 +17,7 @@ namespace norikv::cli {
 /// How soon a command notices a stop signal while it waits for a future.
 inline constexpr auto signal_check_interval = std::chrono::milliseconds{20};
 
-/// Prints the failure, if there is one, and then closes the client. That can take a minute, so it tells the user why.
+/// Prints the failure, if there is one, and then closes the client. That can take minutes, so it tells the user why.
 /// Returns the outcome, which `main` prints again if another line has followed it.
 [[nodiscard]] Outcome<void> close_client(Client& client, const Stop& stop, Outcome<void> outcome, Format format);
 

@@ -6,11 +6,11 @@
 
 #include <fmt/format.h>
 
+#include <norikv/detail/client_access.hpp>
 #include <norikv/future.hpp>
 
 #include "cli/arguments/parse.hpp"
 #include "cli/arguments/token_file.hpp"
-#include "cli/commands/client_access.hpp"
 #include "cli/commands/closing.hpp"
 #include "cli/commands/work.hpp"
 #include "cli/output/output.hpp"
@@ -66,7 +66,12 @@ Target for_counting(Target target) {
 Outcome<std::uint32_t> count_shards(Client& client, const Target& target, Duration timeout, const Stop& stop) {
   Scope scope;
   const ConnectOptions how{.timeout = std::max(timeout, ConnectOptions{}.timeout), .scope = scope};
-  return result_of(detail::CommandAccess::count_shards(client, how), stop).map_error([&target](const Error& error) {
+  std::promise<Result<std::uint32_t>> promise;
+  std::future<Result<std::uint32_t>> count = promise.get_future();
+  detail::ClientAccess::count_shards(client, how, [promise = std::move(promise)](Result<std::uint32_t> found) mutable {
+    promise.set_value(std::move(found));
+  });
+  return result_of(std::move(count), stop).map_error([&target](const Error& error) {
     return search_failure(error, target);
   });
 }
@@ -99,7 +104,7 @@ Outcome<Client> connect(const Target& target, ClientOptions options) {
   if (!resolved) return tl::unexpected(std::move(resolved.error()));
   Result<Client> made = Client::create(options_for(*resolved, std::move(options)));
   if (!made) return tl::unexpected(client_failure(std::move(made.error()), target));
-  detail::CommandAccess::expect_program_to_stay(*made);
+  detail::ClientAccess::expect_program_to_stay(*made);
   return std::move(*made);
 }
 

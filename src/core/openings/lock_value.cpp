@@ -47,10 +47,8 @@ std::string encode(const LockValue& value) {
   std::string text = "version=1;state=" + std::string{name_of(value.state)} + ";owner=" + value.owner +
                      ";write=" + std::to_string(value.write) + ";";
   if (value.epoch) text += "epoch=" + std::to_string(*value.epoch) + ";";
-  if (!value.shards) return text;
-  // Release 0.10.0 reads only `max_shards`. Without it, it would keep taking the lock, and erase the other fields.
-  const std::string shards = std::to_string(*value.shards);
-  return text + "shards=" + shards + ";max_shards=" + shards + ";";
+  if (value.shards) text += "shards=" + std::to_string(*value.shards) + ";";
+  return text;
 }
 
 LockValue decode_lock_value(std::string_view text) {

@@ -129,7 +129,7 @@ std::optional<OwnRequest> OpeningLock::wait_until(TimePoint at) {
 void OpeningLock::on_answer(const OwnAnswer& answer, TimePoint now) {
   const bool is_ok = answer.status == OwnAnswer::Status::ok;
   if (std::exchange(in_flight_, InFlight::nothing) == InFlight::read)
-    return is_ok ? on_read(answer.entry, now) : on_failed_read(answer.status, now);
+    return is_ok ? on_read(answer.entry, now) : on_failed_read(answer, now);
   if (answer.status == OwnAnswer::Status::denied) {
     next_write_ = now + pause_after_denial;
     return give_up(Access::denied);
@@ -193,8 +193,9 @@ void OpeningLock::on_not_stored(const Written& written, TimePoint now) {
   if (failed_writes_ >= max_failed_writes) give_up(Access::failing);
 }
 
-void OpeningLock::on_failed_read(OwnAnswer::Status status, TimePoint now) {
+void OpeningLock::on_failed_read(const OwnAnswer& answer, TimePoint now) {
   using Status = OwnAnswer::Status;
+  const Status status = answer.status;
   seen_.reset();
   next_read_ = now + poll_interval;
   if (status == Status::unsent) return failing_reads_.reset();
@@ -202,6 +203,8 @@ void OpeningLock::on_failed_read(OwnAnswer::Status status, TimePoint now) {
   if (status == Status::unreached && !has_view()) return failing_reads_.reset();
   if (!failing_reads_) failing_reads_ = FailingReads{now};
   if (status == Status::unreached) return;
+  if (std::exchange(failing_reads_->is_flushing, answer.is_flushing)) failing_reads_->bypass_at.reset();
+  if (answer.is_flushing) failing_reads_->bypass_at = failing_reads_->since + server::longest_flush;
   on_sign_of_life(now);
   // A proxy that permits only certain keys must not delay every new client for long.
   if (status != Status::refused && !was_ever_read() && ++rejected_reads_ >= 2) bypass(now);

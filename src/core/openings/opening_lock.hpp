@@ -28,7 +28,8 @@ namespace norikv::core {
 /// by their own clock, or at once if the first value that they read has an old epoch.
 ///
 /// While its reads fail, the lock permits nothing. If they keep failing although the node or its proxy answers, the
-/// client bypasses the lock until a read succeeds. An outage fails the reads too, so that alone does not count.
+/// client bypasses the lock until a read succeeds. An outage fails the reads too, so that alone does not count. A
+/// flush of shard 0 fails the reads of all clients at once, so they wait much longer for that.
 class OpeningLock {
  public:
   /// Short enough for a new client to take over and open a shard within the default timeout.
@@ -113,6 +114,7 @@ class OpeningLock {
   struct FailingReads {
     TimePoint since{};
     std::optional<TimePoint> bypass_at{};
+    bool is_flushing = false;  // by the latest answer
   };
   /// A write that has not been read back yet.
   struct Written {
@@ -133,7 +135,7 @@ class OpeningLock {
   void on_read(const std::optional<Entry>& found, TimePoint now);
   void on_stored(TimePoint sent, TimePoint now);
   void on_not_stored(const Written& written, TimePoint now);
-  void on_failed_read(OwnAnswer::Status status, TimePoint now);
+  void on_failed_read(const OwnAnswer& answer, TimePoint now);
   void on_sign_of_life(TimePoint now);
   void bypass(TimePoint now);
   void give_up(Access access);

@@ -100,8 +100,9 @@ class Openings {
   }
   /// How long a read that may open a shard is left running.
   [[nodiscard]] Duration time_limit() const {
-    return std::max(server::longest_opening, env_.options.retry.attempt_timeout);
+    return std::max(server::opening_timeout, env_.options.retry.attempt_timeout);
   }
+  [[nodiscard]] const Shards& shards(CallId call) const { return openings_.at(call).shards; }
   [[nodiscard]] auto calls() const { return std::views::keys(openings_); }
 
  private:

@@ -92,6 +92,27 @@ void Session::on_opening_timer(CallId id, TimePoint now) {
   on_slow_read(id, now);
 }
 
+/// The latest view of the opening's node. There is none for a request that opens nothing.
+std::optional<TimePoint> Session::last_view_for(CallId opening) const {
+  const CallRecord& call = calls_.at(opening);
+  return call.is_overtaken ? std::nullopt : streams_.last_view(call.node);
+}
+
+void Session::update_opening_wait(TimePoint now) {
+  std::optional<TimePoint> last_view;
+  for (const CallId opening : openings_.calls()) last_view = std::max(last_view, last_view_for(opening));
+  opening_wait_.update(last_view, now);
+}
+
+std::vector<detail::AwaitedOpening> Session::awaited_openings() const {
+  std::vector<detail::AwaitedOpening> awaited;
+  for (const CallId opening : openings_.calls()) {
+    if (awaits_openings() && last_view_for(opening))
+      awaited.push_back({cluster_state().address(calls_.at(opening).node), openings_.shards(opening)});
+  }
+  return awaited;
+}
+
 /// Whether the node has served requests in the second half of this request's time, and has no opening from before.
 /// The request has then waited for many quick answers, and not for one slow opening.
 bool Session::has_only_recent_openings(std::size_t node, const Request& request) const {

@@ -56,7 +56,7 @@ class Turn {
   [[nodiscard]] bool wants_lock(TimePoint now) const;
   /// Whether the holder starts no further opening, because others may be waiting.
   [[nodiscard]] bool is_over(TimePoint now) const;
-  /// Whether no opening has ended for a while. They may then need a minute.
+  /// Whether no opening has ended for a while. They may then need minutes.
   [[nodiscard]] bool has_slow_opening(TimePoint now) const { return now >= slow_at(); }
   /// The number of shards to leave in the lock: a proven one, or the recorded one unless it is wrong.
   [[nodiscard]] std::optional<std::uint32_t> number() const;

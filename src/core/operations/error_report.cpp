@@ -153,8 +153,7 @@ void add_shard_causes(Error& error, const ErrorFacts& facts) {
             : "while the number of shards is unknown, the client" + limit + ": configure the number of shards");
   } else if (waited_for_opening(facts)) {
     add(error, ErrorCause::shard_opening,
-        "the shard is probably being opened on " + facts.opening_node +
-            ", which can take up to a minute after a restart");
+        "the shard is probably being opened on " + facts.opening_node + ", which can take minutes after a restart");
   }
   if (facts.wrong_shards != 0 && may_come_from_shard_count(error.code, facts)) {
     add(error, ErrorCause::wrong_shard_count,

@@ -15,7 +15,7 @@ TEST_CASE("The lock's value has the documented format") {
   const auto [value, text] = GENERATE(table<LockValue, std::string>({
       {{State::claimed, "4f2a", 1}, "version=1;state=claimed;owner=4f2a;write=1;"},
       {{State::held, "4f2a", 2, 0}, "version=1;state=held;owner=4f2a;write=2;epoch=0;"},
-      {{State::free, "4f2a", 3, 17, 4}, "version=1;state=free;owner=4f2a;write=3;epoch=17;shards=4;max_shards=4;"},
+      {{State::free, "4f2a", 3, 17, 4}, "version=1;state=free;owner=4f2a;write=3;epoch=17;shards=4;"},
   }));
   CHECK(encode(value) == text);
   CHECK(decode_lock_value(text) == value);
@@ -29,6 +29,11 @@ TEST_CASE("Of a later version's value, the fields that are known count") {
 TEST_CASE("The bounds that release 0.10.0 writes are not trusted, because they can be wrong") {
   const LockValue value = decode_lock_value("version=1;state=free;max_shards=1;likely_max_shards=1;likely_in=2;");
   CHECK(value == LockValue{.state = State::free});
+}
+
+TEST_CASE("The record of the releases 0.11.0 and 0.12.0 counts") {
+  CHECK(decode_lock_value("version=1;state=free;shards=4;max_shards=4;") ==
+        LockValue{.state = State::free, .shards = 4});
 }
 
 TEST_CASE("A value that is not understood means a held lock, and records no number") {

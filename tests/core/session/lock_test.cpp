@@ -74,6 +74,34 @@ TEST_CASE("One rejected read of the lock sends no waiting operation") {
   CHECK_FALSE(script.answer_lock(held(1), 1s));
 }
 
+TEST_CASE("A slow flush of shard 0 keeps a client waiting for the lock for a minute, and no other failure does") {
+  const Answer flush = status(13, "Get failed: Internal { reason: \"Timeout waiting for state machine to apply\" }");
+  const Answer other = status(13, "Get failed: Internal { reason: \"Timeout waiting for quorum\" }");
+  Locking script;
+  script.claims(0, {0});
+  script.get(1, {.timeout = 2min});
+  const auto opens_within = [&](const Answer& failure, int seconds) {
+    for (; seconds > 0; --seconds) {
+      if (script.answer_lock(failure, 1s)) return true;
+      script.claims(0, {0});
+    }
+    return false;
+  };
+  SECTION("a flush that does not end") {
+    CHECK_FALSE(opens_within(flush, 59));
+    CHECK(opens_within(flush, 2));
+  }
+  SECTION("another failure") { CHECK(opens_within(other, 2)); }
+  SECTION("another failure after a flush") {
+    CHECK_FALSE(opens_within(flush, 5));
+    CHECK(opens_within(other, 1));
+  }
+  SECTION("a flush after another failure") {
+    CHECK_FALSE(opens_within(other, 1));
+    CHECK_FALSE(opens_within(flush, 5));
+  }
+}
+
 TEST_CASE("Behind a proxy that denies the lock and the topology stream a read succeeds, also if that begins later") {
   Locking script;
   const bool was_readable = GENERATE(false, true);

@@ -253,7 +253,7 @@ struct Abandoned : Led<> {
 TEST_CASE("An opening keeps the loop and a close going while the node sends views") {
   Abandoned script;
   const bool closes = GENERATE(false, true);
-  if (closes) script.close(GENERATE(0s, 5s), core::LateOpenings::await);
+  if (closes) script.close(GENERATE(0s, 5s));
   script.wait_with_views(50s);
   CHECK(script.session().busy());
   CHECK_FALSE(script.session().closed());
@@ -267,7 +267,7 @@ TEST_CASE("An operation fails at the end of the grace period, although the close
   Led script;
   const auto read = script.get(5);
   const OnWire opening = script.expect(a_get);
-  script.close(0s, core::LateOpenings::await);
+  script.close(0s);
   CHECK(read.failed_with(ErrorCode::closed));
   CHECK_FALSE(script.cancelled(opening));
 }
@@ -275,7 +275,7 @@ TEST_CASE("An operation fails at the end of the grace period, although the close
 TEST_CASE("A program stops waiting for an opening when the views have been missing for twice the time of a silence") {
   Abandoned script;
   const bool closes = GENERATE(false, true);
-  if (closes) script.close(0s, core::LateOpenings::await);
+  if (closes) script.close(0s);
   script.claims(0, {0, 1});
   script.wait(2 * ConnectionOptions{}.silence - 1ms);
   CHECK(script.session().busy());
@@ -296,20 +296,39 @@ TEST_CASE("A client without views does not wait for an opening") {
   Script script{GENERATE(nodes(1), watched_nodes(1))};
   script.get(5);
   const OnWire opening = script.expect(a_get);
-  script.close(0s, core::LateOpenings::await);
+  script.close(0s);
   CHECK(script.cancelled(opening));
   CHECK(script.session().closed());
 }
 
-TEST_CASE("The user's grace period limits the wait for an opening, also if it is not the shortest one") {
+TEST_CASE("The time in which the loop is blocked does not count as a silence of the node") {
   Abandoned script;
-  if (GENERATE(false, true)) script.close(0s, core::LateOpenings::await);
-  script.close(3s, core::LateOpenings::cancel);
-  script.wait_with_views(2s);
+  script.claims(0, {0, 1});
+  if (GENERATE(false, true)) script.close();
+  // A program can call the client without letting the loop read a view.
+  for (int call = 0; call < 100; ++call) {
+    script.block(100ms);
+    script.get(0, {.timeout = 0s});
+  }
+  script.close();
+  script.oversleep(0s);
+  // The first second of the pause can't be told from an idle loop.
+  script.wait(2 * ConnectionOptions{}.silence - 1s - 1ms);
   CHECK_FALSE(script.cancelled(script.opening));
-  script.wait(1s);
-  CHECK(script.cancelled(script.opening));
+  script.wait(1ms);
   CHECK(script.session().closed());
+}
+
+TEST_CASE("A close waits for an opening of a quarter of an hour") {
+  Abandoned script;
+  script.close();
+  script.wait_with_views(15min - 1s);
+  CHECK(script.now() < script.opening.deadline);
+  CHECK_FALSE(script.cancelled(script.opening));
+  const std::vector<detail::AwaitedOpening> awaited = script.session().awaited_openings();
+  REQUIRE(awaited.size() == 1);
+  CHECK(awaited.front().node == address_of(0));
+  CHECK(awaited.front().shards == std::vector<std::uint32_t>{5});
 }
 
 }  // namespace norikv::core_session_opening_test

@@ -116,9 +116,9 @@ void FlowHost::start(flow::BulkOrder order) {
   flow_.bulks().add(mutated(std::move(order)), agenda_.now());
 }
 
-void FlowHost::close(Duration grace, core::LateOpenings late_openings) {
+void FlowHost::close(Duration grace) {
   trace_("client {} is closed, with a grace of {}", client_, util::to_text(grace));
-  flow_.close(grace, agenda_.now(), late_openings);
+  flow_.close(grace, agenda_.now());
 }
 
 void FlowHost::check_released() {

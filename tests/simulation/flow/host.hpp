@@ -39,7 +39,7 @@ class FlowHost final : private NetworkSink, private test::Driver::Host {
   /// A bulk call whose entries have the numbers from `first` on. The user adds the source and the callback.
   [[nodiscard]] flow::BulkOrder order_of(std::uint64_t first);
   void start(flow::BulkOrder order);
-  void close(Duration grace, core::LateOpenings late_openings = core::LateOpenings::cancel);
+  void close(Duration grace);
 
   /// For the end of a run.
   void check_released();

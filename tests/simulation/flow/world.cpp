@@ -38,12 +38,12 @@ class FlowWorld {
     if (scenario_.closes_in_chaos) agenda_.after(dice_.up_to(scenario_.chaos), [this] { close(); });
     if (!run_until(10min, [this] { return users_.done(); }))
       guarantees_.fail("endless", "a user still waits for a callback");
-    check_openings();
     close();
 
-    run_until(1min, [this] { return host_.closing() && host_.network().open() == 0 && !host_.flow().busy(); });
+    run_until(16min, [this] { return host_.closing() && host_.network().open() == 0 && !host_.flow().busy(); });
     // The pauses and the grace end, and the servers may still apply what the client has given up.
     run_until(scenario_.chaos + scenario_.longest_pause + 3s, [] { return false; });
+    check_openings();
     guarantees_.at_end();
     host_.check_released();
     throw_violation();
@@ -55,8 +55,7 @@ class FlowWorld {
     if ((scenario_.health == Health::healthy || scenario_.health == Health::restarts) &&
         servers_.openings().overlapping() > 0)
       guarantees_.fail("opened-twice", "a node opened a shard twice at once");
-    // The users pass a grace to their close, which may cut an opening short.
-    if (scenario_.health == Health::healthy && !host_.closing() && servers_.openings().cancelled() > 0)
+    if (scenario_.health == Health::healthy && servers_.openings().cancelled() > 0)
       guarantees_.fail("opening-cancelled", "the client has cancelled an opening");
   }
 

@@ -25,8 +25,8 @@ constexpr Duration time_to_notice_lock = std::chrono::milliseconds{750};
 
 }  // namespace
 
-std::optional<std::uint32_t> recorded_in(const std::string& lock, std::string_view name) {
-  const std::string field = fmt::format(";{}=", name);
+std::optional<std::uint32_t> recorded_in(const std::string& lock) {
+  constexpr std::string_view field = ";shards=";
   const std::size_t found = lock.find(field);
   if (found == std::string::npos) return std::nullopt;
   return static_cast<std::uint32_t>(std::stoul(lock.substr(found + field.size())));
@@ -69,7 +69,7 @@ void SharedGuarantees::OfClient::on_warning(const WarningEvent& event) {
 
 void SharedGuarantees::check_own_write(const Request& write) {
   if (write.key == util::lock_key) {
-    const std::optional<std::uint32_t> recorded = recorded_in(write.value, "max_shards");  // All releases read it.
+    const std::optional<std::uint32_t> recorded = recorded_in(write.value);
     if (recorded && recorded != scenario_.cluster.total_shards && recorded != former_number_)
       fail("wrong-record", fmt::format("client {} writes {}", write.client, write.value));
     return;

@@ -19,7 +19,7 @@
 namespace norikv::simulation {
 
 /// The number of shards that this field of a value of the lock has, if any.
-[[nodiscard]] std::optional<std::uint32_t> recorded_in(const std::string& lock, std::string_view name);
+[[nodiscard]] std::optional<std::uint32_t> recorded_in(const std::string& lock);
 
 /// The guarantees of the shared scenario that hold in each of its situations, from what users and the server saw.
 /// Checks run inside the clients' callbacks, which must not throw. So the first violation is stored.

@@ -3,7 +3,7 @@
 
 #include "simulation/policy/policy.hpp"
 
-// The rules for a request whose shard may be closed: it is the only one, and a read has a minute and is not cancelled.
+// The rules for a request whose shard may be closed: it is the only one, and a read has 15 minutes and stays.
 namespace norikv::simulation {
 
 bool Policy::may_be_open(const OnWire& call) const {
@@ -14,7 +14,7 @@ bool Policy::may_be_open(const OnWire& call) const {
 void Policy::check_opening(OnWire& latest, const core::Call& call, const core::ClusterState& state) const {
   if (wire::is_vector(call.method) || call.method == wire::Method::snapshot_shard) return;
   latest.cold = !may_be_open(latest);
-  latest.runs_on = !writes(call.method) && call.deadline == agenda_.now() + std::chrono::minutes{1};
+  latest.runs_on = !writes(call.method) && call.deadline == agenda_.now() + std::chrono::minutes{15};
   const auto node = static_cast<std::size_t>(state.find(call.address));
   latest.opens_its_shard =
       latest.runs_on &&
@@ -23,7 +23,7 @@ void Policy::check_opening(OnWire& latest, const core::Call& call, const core::C
   if (!latest.cold) return;
   const std::string place = "shard " + std::to_string(latest.shard) + " on " + call.address;
   if (!writes(call.method) && !latest.runs_on)
-    fail("opening-aborted", "a read does not have a minute to open " + place);
+    fail("opening-aborted", "a read does not have 15 minutes to open " + place);
   for (const auto& [id, other] : on_wire_) {
     if (&other != &latest && (other.cold || other.opens_its_shard) && other.node == latest.node &&
         other.shard == latest.shard)

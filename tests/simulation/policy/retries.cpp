@@ -59,7 +59,7 @@ void Policy::check_repeat(const OperationRecord& operation, std::size_t node) co
 }
 
 // An unresponsive node gets only a few trial requests at a time. Writes that cannot be retried are exempt, and so are
-// openings, which can take a minute.
+// openings, which can take minutes.
 void Policy::check_trials(OnWire& latest, bool repeatable) const {
   const std::uint32_t most = scenario_.options.retry.breaker.failures;
   const auto silent = silent_.find(latest.node);

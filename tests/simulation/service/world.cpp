@@ -147,7 +147,7 @@ void run_service(std::uint64_t seed, Tracing tracing, Report& report) {
     }
     service.pass(time_to_recover);
     // Without views, an opening that has vanished looks like a slow one, and a second opening could lose data.
-    if (service.network().has_vanished_calls() && !settled.options.connection.watch_topology) service.pass(1min);
+    if (service.network().has_vanished_calls() && !settled.options.connection.watch_topology) service.pass(15min);
     check_bounded_load(service, began);
     Service fresh{std::move(settled), Tracing::off, report};
     fresh.warm_up();

@@ -77,7 +77,7 @@ void run_open_server(Deployment& deployment, Dice& dice) {
   deployment.pass(1s);
 
   // At a distance the first turn can end before views have proven the number. The next program without one records it.
-  bool lacks_record = !recorded_in(deployment.stored(util::lock_key).value_or(""), "shards");
+  bool lacks_record = !recorded_in(deployment.stored(util::lock_key).value_or(""));
   for (int left = 4; left > 0; --left) {
     const std::deque<SharedGuarantees::Request>& requests = deployment.guarantees().requests();
     const auto before = std::ssize(requests);

@@ -145,8 +145,8 @@ void Deployment::close(Program& program) {
     if (program.state != Program::State::running) return;
     program.state = Program::State::closing;
     program.closed_at = now();
-    if (!scenario_.awaits_openings) return program.host.close(0s, core::LateOpenings::cancel);
-    program.host.close(scenario_.options.timeout, core::LateOpenings::await);
+    if (!scenario_.awaits_openings) return end(program);
+    program.host.close(scenario_.options.timeout);
   });
 }
 
@@ -189,7 +189,7 @@ void Deployment::restart_server(Duration down) {
   }
   agenda_.after(down, [this] {
     servers_.restart(0);
-    record_at_start_ = recorded_in(stored(util::lock_key).value_or(""), "shards");
+    record_at_start_ = recorded_in(stored(util::lock_key).value_or(""));
     guarantees_.on_restart();
   });
 }

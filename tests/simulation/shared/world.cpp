@@ -40,7 +40,7 @@ Duration draw_opening(Situation situation, Dice& dice) {
   if (situation == Situation::dead_holder) return shortest + dice.up_to(700ms - shortest);
   const bool is_crowd = situation <= Situation::failing_clients;
   if (!is_crowd || dice.chance(0.6)) return shortest + dice.up_to(quick_opening - shortest);
-  // The client gives an opening up after a minute, which includes the way to the server.
+  // A sound log can need more than a minute.
   return shortest + dice.up_to(dice.chance(0.85) ? 4s : 59s);
 }
 
