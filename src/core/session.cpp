@@ -90,7 +90,7 @@ void Session::advance(Operation& op, TimePoint now, std::optional<std::size_t> a
   env_.timers.cancel(op.timers.wake);
   leave_slot_queue(op);  // it waits for one thing at a time
   postpone_deadline(op.request(), now);
-  op.stopped_at_deadline = op.request().deadline <= now;
+  op.stopped_at_deadline = op.request().is_out_of_time(now);
   // The next event is a reply to one of its two requests, or its deadline timer.
   if (op.in_flight.two() || op.stopped_at_deadline) return;
   if (try_fail_fast(op, now) || try_await_connection(op)) return;
@@ -107,7 +107,7 @@ void Session::advance(Operation& op, TimePoint now, std::optional<std::size_t> a
 // --- 3. send ---
 
 void Session::send(Operation& op, std::size_t node, TimePoint now, std::optional<std::size_t> admitted_at) {
-  op.stopped_at_deadline = op.request().deadline <= now;
+  op.stopped_at_deadline = op.request().is_out_of_time(now);
   // The pending reply or the deadline timer continues the operation.
   if (router_.has_request_at(op, node) || op.stopped_at_deadline) return;
   if (op.request().is_recheck() && !operations_.at(op.request().rechecks).awaits_write())

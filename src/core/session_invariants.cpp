@@ -11,7 +11,8 @@ void Session::assert_progress(TimePoint now) {
   // A visit of thousands of operations after each input would make the tests of bulk calls too slow.
   constexpr std::size_t max_visited = 64;
   if (operations_.size() > max_visited) return;
-  operations_.for_each([&](const Operation& op) { NORIKV_ASSERT(op.request().deadline <= now || will_continue(op)); });
+  operations_.for_each(
+      [&](const Operation& op) { NORIKV_ASSERT(op.request().is_out_of_time(now) || will_continue(op)); });
 }
 
 bool Session::will_continue(const Operation& op) {

@@ -33,7 +33,7 @@ void Session::schedule_second(Operation& op, TimePoint now) {
 void Session::send_second(Operation& op, TimePoint now) {
   postpone_deadline(op.request(), now);
   if (op.in_flight.has_late() && router_.hangs_at_old_leader(op)) drop_late_read(op, now);
-  if (!op.in_flight.any() || op.in_flight.two() || op.request().deadline <= now) return;
+  if (!op.in_flight.any() || op.in_flight.two() || op.request().is_out_of_time(now)) return;
   if (!may_send(op, now)) return schedule_second(op, now);
   Counters& counters = env_.counters;
   if (op.route.searching()) {

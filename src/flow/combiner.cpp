@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 
 #include "util/sorted_keys.hpp"
 
@@ -95,11 +96,20 @@ void Combiner::start_group(Key& key, TimePoint now) {
   request.clock_stopped = clock_stopped;
   request.origin = origin;
   request.can_restart = can_restart;
-  request.group = {[&key] { return repeats_until(key); }, &key.group.obstacle};
+  request.group = {[&key] { return repeats_until(key); }, &key.group.obstacle,
+                   [&key](TimePoint time) { return has_expired(key, time); }};
   if (request.is_update()) request.conditional->max_rounds = rounds;
   key.group = {first.id, last->id, deadline};
   groups_.emplace(first.id, &key);
   session_.submit(std::move(request), callback_of(key, first), now);
+}
+
+/// The deadline of a member on the stall clock may yet be postponed. A group without members ends by its next round.
+bool Combiner::has_expired(const Key& key, TimePoint now) {
+  auto grouped = key.members | std::views::take_while(&Member::grouped);
+  return !grouped.empty() && std::ranges::all_of(grouped, [now](const Member& member) {
+    return !member.request.clock_stopped && member.request.deadline <= now;
+  });
 }
 
 /// Members that will be combined need the time of only one write.

@@ -92,6 +92,7 @@ class Combiner {
   };
 
   void start_group(Key& key, TimePoint now);
+  [[nodiscard]] static bool has_expired(const Key& key, TimePoint now);
   [[nodiscard]] static TimePoint repeats_until(const Key& key);
   [[nodiscard]] core::Callback callback_of(Key& key, const core::Request& request);
   static void start_round(Key& key, const std::optional<Entry>& found);

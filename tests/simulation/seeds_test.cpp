@@ -301,4 +301,10 @@ TEST_CASE("Seed 3862: a program records the number of an open server if no other
 // The holder was frozen, so two clients opened one shard.
 TEST_CASE("Seed 26: a client cancels its opening of a shard that another one has opened") { check_shared_seed(26); }
 
+// The check took the client's own reads for a search, although it permits the same to those of operations.
+TEST_CASE("Seed 700440: a read that waits for the lock tries its node again after a timeout") { check_seed(700440); }
+
+// The group had kept the later deadline of a member that was cancelled, and the loop was blocked beyond the others.
+TEST_CASE("Seed 703779: a group sends nothing after the deadlines of its remaining members") { check_seed(703779); }
+
 }  // namespace norikv::simulation_seeds_test

@@ -72,8 +72,14 @@ struct Request {
     /// Until when it may be sent again, for the sake of the key's writes that wait outside the session.
     std::function<TimePoint()> repeats_until;
     std::optional<Obstacle>* obstacle = nullptr;  ///< Receives why the group has failed. The combiner owns it.
+    /// Whether the time of all its members is up. That can be before `deadline`, if the one with the most has left.
+    std::function<bool(TimePoint now)> has_expired{};
   } group;
 
+  /// Whether it may send nothing more. A timer that is due then ends it.
+  [[nodiscard]] bool is_out_of_time(TimePoint now) const {
+    return deadline <= now || (group.has_expired && group.has_expired(now));
+  }
   [[nodiscard]] Effect effect() const { return effect_of(method); }
   /// Whether it may be sent again after an attempt with an unknown outcome.
   [[nodiscard]] bool may_be_resent() const {

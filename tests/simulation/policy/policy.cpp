@@ -114,10 +114,9 @@ void Policy::started(const core::Call& call, OperationRecord* owner, std::size_t
   Belief belief = belief_of(before, after, entry.shard);
   belief.doubted = belief_of(after, after, entry.shard).known() && !state.leader_is_confirmed(entry.shard);
   if (owner == nullptr) {
-    // A read that is repeated in the other dialect is part of a search only if it was that before.
-    const std::optional<OnWire> refused = std::exchange(refused_probe_, std::nullopt);
-    const bool is_repetition = refused && refused->node == node && refused->key == entry.key;
-    entry.searches = !belief.known() && (!is_repetition || refused->searches);
+    // Like an operation's read, one of the client's own may return to its node without a search.
+    const bool is_repetition = !returning_reads_.extract({node, entry.key}).empty();
+    entry.searches = !belief.known() && !is_repetition;
     if (entry.searches) check_single_search(entry.shard);
     return;
   }
@@ -222,8 +221,9 @@ const OperationRecord* Policy::replied(const core::Reply& reply) {
     entry.given_up = entry.operation->attempts[entry.attempt].given_up = true;
   const Meaning meaning = meaning_of(reply, entry.method);
   const bool answered = is_answer(reply, meaning);
-  refused_probe_.reset();
-  if (entry.operation == nullptr && meaning.kind == Class::unknown_level) refused_probe_ = entry;
+  const bool is_clients_read = entry.operation == nullptr && entry.late_of == nullptr && !entry.is_own;
+  if (is_clients_read && !entry.searches && !entry.given_up && may_return_after(meaning.kind))
+    returning_reads_.emplace(entry.node, entry.key);
   if (!entry.is_of_lock || reply.status != core::grpc_status::unauthenticated)
     token_answered(entry.token, reply, answered);
   if (reply.sent != core::Sent::refused_unprocessed) count_silence(entry, answered);

@@ -216,6 +216,9 @@ class Policy {
   void count_silence(const OnWire& call, bool answered);
   void check_back_off() const;
   void check_retry_budget() const;
+  [[nodiscard]] static bool may_return_after(Class failure) {
+    return failure == Class::ambiguous || failure == Class::throttled || failure == Class::unknown_level;
+  }
   [[nodiscard]] static const AttemptRecord* attempt_after(const BudgetStep& step);
 
   const Scenario& scenario_;
@@ -224,7 +227,8 @@ class Policy {
   std::deque<OperationRecord> operations_;
   std::vector<std::uint64_t> pending_;
   std::map<core::CallId, OnWire> on_wire_;
-  std::optional<OnWire> refused_probe_;  // if the latest reply has refused its name of the consistency level
+  // The node and key of each failed read that belongs to no operation or search, until it is repeated.
+  std::multiset<std::pair<std::size_t, std::uint64_t>> returning_reads_;
   struct WriteOnServer {
     std::uint64_t operation = 0;
     std::size_t attempt = 0;

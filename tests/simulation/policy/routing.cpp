@@ -39,8 +39,7 @@ bool Policy::repeats_where_it_was(const OperationRecord& operation, std::size_t 
         return attempt.node == node && told;
       });
   if (last == operation.attempts.rend() || !last->ended) return false;
-  const Class kind = last->meaning.kind;
-  return kind == Class::ambiguous || kind == Class::throttled || kind == Class::unknown_level;
+  return may_return_after(last->meaning.kind);
 }
 
 // Whether the operation's latest reply named this node as leader. It may have waited for a slot there since.
