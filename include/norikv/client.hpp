@@ -31,6 +31,7 @@ class Admin;
 class Client;
 class Vectors;
 struct KeyEvent;
+struct KeySetEvent;
 struct WatchOptions;
 namespace detail {
 struct ClientAccess;
@@ -183,8 +184,8 @@ class Client {
   NORIKV_EXPORT Operation remove_many(KeySource keys, BulkCallback callback);
 
   /// Read-modify-write: reads `key`, calls `function` to decide whether to keep or replace the value, and writes on
-  /// condition that the key is unchanged. On a conflict it starts over, for at most `UpdateOptions::max_rounds` rounds.
-  /// One timeout covers all rounds. This client's writes to one key are serialised. After an attempt with an unknown
+  /// condition that the key is unchanged. On a conflict it starts over, while its timeout leaves time for another
+  /// round. One timeout covers all rounds. This client's writes to one key are serialised. After an attempt with an unknown
   /// outcome the update fails with `maybe_applied`, to avoid applying `function` to its own result.
   /// Several clients may write one key, but NoriKV 0.1.0 does not compare and write atomically. What remains of that:
   /// - If a commit falls between the comparison and the write, the write would replace an entry that `function` has
@@ -233,6 +234,13 @@ class Client {
   ///
   /// The client tracks at most 4,096 members from each node's list, and remembers at most 256 members that have left.
   [[nodiscard]] NORIKV_EXPORT Observable<MemberEvent> members() const;
+  /// All members that have not left, whenever one joins, leaves, or gets another state or address. One topology message
+  /// gives at most one event. A subscription starts with the current list, as soon as the client knows a member.
+  [[nodiscard]] NORIKV_EXPORT Observable<MemberListEvent> member_list() const;
+  /// Whether any node answers, whenever that changes. A subscription starts with the current state, as soon as that is
+  /// known, so it also reports a server that is down from the start. A close raises no event. A node that answers may
+  /// still fail reads: `watch_many` tells whether keys are readable.
+  [[nodiscard]] NORIKV_EXPORT Observable<AvailabilityEvent> availability() const;
   /// State changes of the topology streams. A subscription starts with one replay per node.
   [[nodiscard]] NORIKV_EXPORT Observable<ConnectionEvent> connections() const;
   /// Whether there is room for more operations. A subscription starts with a replay.
@@ -243,6 +251,20 @@ class Client {
   /// miss a value that is replaced within one interval.
   [[nodiscard]] NORIKV_EXPORT Observable<KeyEvent> watch(std::string_view key, const WatchOptions& options) const;
   [[nodiscard]] NORIKV_EXPORT Observable<KeyEvent> watch(std::string_view key) const;
+  /// The state of all these keys, whenever it changes: `norikv/key_set.hpp` has the rules. The keys are copied.
+  [[nodiscard]] NORIKV_EXPORT Observable<KeySetEvent> watch_many(const Keys& keys, const WatchOptions& options) const;
+  [[nodiscard]] NORIKV_EXPORT Observable<KeySetEvent> watch_many(const Keys& keys) const;
+  /// The same for the latest list of `lists`, whose events are ranges of keys. There is no event before the first list.
+  /// If `lists` ends, its last list stays; if it has had none, the result ends too. It must belong to this client's
+  /// loop, or `subscribe` terminates the process.
+  template <class List>
+  [[nodiscard]] Observable<KeySetEvent> watch_many(const Observable<List>& lists, const WatchOptions& options) const {
+    return watch_lists(lists.map(copy_keys<List>), &options);
+  }
+  template <class List>
+  [[nodiscard]] Observable<KeySetEvent> watch_many(const Observable<List>& lists) const {
+    return watch_lists(lists.map(copy_keys<List>), nullptr);
+  }
 
   /// Replaces ClientOptions::nodes. The client connects to new nodes, and lets requests in flight to removed nodes
   /// finish. Errors: `invalid_argument`, naming the entry (nothing is changed); `closed` in a forked child. On a
@@ -276,8 +298,8 @@ class Client {
   /// nodes, and does not wait for running callbacks. A closed client returns its final values, a moved-from one zeros.
   [[nodiscard]] NORIKV_EXPORT Stats stats() const;
 
-  /// By default the client keeps your loop alive while an operation is pending, and while `watch`, `members`,
-  /// `topology` or `leadership` has a subscriber. After `ref` it always does. After `unref` only pending operations do,
+  /// By default the client keeps your loop alive while an operation is pending, and while an observable of keys or
+  /// of the cluster has a subscriber. After `ref` it always does. After `unref` only pending operations do,
   /// also if you subscribe later. The opening of a shard counts as pending. As in libuv, only the last call applies.
   ///
   /// Unless something keeps a loop alive, libuv neither polls nor runs timers, even with `UV_RUN_NOWAIT`. So call `ref`
@@ -340,6 +362,13 @@ class Client {
   struct Impl;
   explicit Client(std::unique_ptr<Impl> impl) noexcept;
   [[nodiscard]] std::shared_ptr<detail::ClientCore> core() const;
+  template <class List>
+  static std::vector<std::string> copy_keys(const List& list) {
+    const Keys keys(list);
+    return std::vector<std::string>(keys.begin(), keys.end());
+  }
+  [[nodiscard]] NORIKV_EXPORT Observable<KeySetEvent> watch_lists(const Observable<std::vector<std::string>>& lists,
+                                                                  const WatchOptions* options) const;
   std::unique_ptr<Impl> impl_;
 };
 

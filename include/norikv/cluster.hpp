@@ -179,6 +179,27 @@ struct NORIKV_EXPORT MemberEvent {
   MemberView member;  ///< After the change.
 };
 
+/// All members that have not left, sorted by id. A change of `MemberView::reported_by` alone raises no event.
+struct NORIKV_EXPORT MemberListEvent {
+  std::vector<MemberView> members;
+};
+
+enum class Availability : std::uint8_t {
+  available,    ///< At least one node answers.
+  unavailable,  ///< Every node is `NodeHealth::down`.
+  /// The client can't tell, because the nodes that are not down send it no topology messages. Their streams have been
+  /// refused or have had no token for about 5 s, or `ConnectionOptions::watch_topology` is off.
+  unknown,
+};
+
+[[nodiscard]] NORIKV_EXPORT std::string_view to_string(Availability availability) noexcept;
+
+/// The availability has changed. It stays as it is while the client is still checking a `NodeHealth::suspect` node.
+struct NORIKV_EXPORT AvailabilityEvent {
+  Availability state = Availability::unknown;
+  std::string reason{};  ///< One human-readable line; empty if the cluster is available.
+};
+
 enum class ConnectionState : std::uint8_t {
   connecting,   ///< The topology stream to the node is being opened.
   connected,    ///< The node sent a view on a new stream.
@@ -254,6 +275,8 @@ namespace detail {
 [[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const TopologyEvent& event);
 [[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const LeadershipEvent& event);
 [[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const MemberEvent& event);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const MemberListEvent& event);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const AvailabilityEvent& event);
 [[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const ConnectionEvent& event);
 [[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const LoadEvent& event);
 [[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const WarningEvent& event);

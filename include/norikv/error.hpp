@@ -101,6 +101,7 @@ enum class ErrorCause : std::uint8_t {
   /// Two of the client's nodes are separate stores. It lasts until `Client::set_nodes` removes one of them, or you
   /// create a new client. Stopping one does not end it, because the other lacks its writes.
   rival_leaders,
+  no_answer,  ///< The nodes have stopped answering, as when the server is frozen or the network drops packets.
 };
 
 /// The enumerator's name, such as "no_leader". [any thread]

@@ -45,10 +45,14 @@ struct TopologyEvent;
 struct LeadershipEvent;
 struct MemberView;
 struct MemberEvent;
+struct MemberListEvent;
+struct AvailabilityEvent;
 struct ConnectionEvent;
 struct LoadEvent;
 struct WarningEvent;
 struct KeyEvent;
+struct KeySetEvent;
+class KeyEntries;
 struct Stats;
 
 class Observer;

@@ -322,8 +322,9 @@ struct UpdateOptions {
   std::optional<Duration> timeout{};    ///< Covers all rounds. Overrides ClientOptions::timeout; must be positive.
   std::optional<TimePoint> deadline{};  ///< Absolute deadline; the earlier of deadline and timeout applies.
   /// Maximum calls of the update function; at least 1. It is called again if the key has changed since it was read. A
-  /// conflict in the last round fails the update with `precondition_failed`.
-  std::uint32_t max_rounds = 8;
+  /// conflict fails the update with `precondition_failed` in the last round, or if the timeout leaves no time for
+  /// another round. By default only the timeout limits them.
+  std::uint32_t max_rounds = UINT32_MAX;
   IdempotencyKey idempotency_key{};  ///< `automatic` or unset, because each round stores a different value.
   ScopeRef scope{};                  ///< Ending this scope cancels the operation.
   bool unenforced = false;           ///< Must be true if the function returns a TTL: see `PutOptions::unenforced`.

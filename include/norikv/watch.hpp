@@ -10,13 +10,14 @@
 #include <utility>
 
 #include <norikv/client.hpp>
+#include <norikv/key_set.hpp>
 
 namespace norikv {
 
 /// The most keys that one client watches at a time. It keeps the latest value of each in memory.
 inline constexpr std::size_t max_watched_keys = 65'536;
 
-/// Options of one `Client::watch`.
+/// Options of one `Client::watch` or `Client::watch_many`.
 struct WatchOptions {
   /// The longest time between two polls; at least 1 ms. Each is up to 15 % shorter, at random. A key is polled at the
   /// shortest interval of its subscriptions, and all of them get every change that is found.
@@ -69,8 +70,9 @@ enum class KeyChange : std::uint8_t {
 ///
 /// Polls count as gets in `Client::stats` and for observers. They use nothing of `LimitOptions::operations`, and
 /// `drain` and `close` do not wait for them. At most 128 are in flight, and at most an eighth of
-/// `LimitOptions::in_flight_per_node`; only one while the program's operations need the room. A poll that is late
-/// is not made up for.
+/// `LimitOptions::in_flight_per_node`; only one while the program's operations need the room. Each shard gets an
+/// equal share of that, and at least one, so a shard that stalls does not delay the others. A poll that is late is not
+/// made up for.
 ///
 /// Polls of values above 1 KiB are also limited to what the network carries, so that other operations wait behind about
 /// 128 KiB of them, or one value. Polls of smaller values can add another 128 KiB, so both kinds together can hold

@@ -12,7 +12,7 @@ export type ErrorCode =
 export type ErrorReason =
   | 'connection_refused' | 'no_connection' | 'proxy_answer' | 'no_leader' | 'leader_lost' | 'shard_opening'
   | 'wrong_shard_count' | 'writes_dropped' | 'write_unconfirmed' | 'busy_key' | 'busy_shard' | 'loop_blocked'
-  | 'shard_count_unknown' | 'slow_loop' | 'concurrent_write' | 'read_denied' | 'rival_leaders';
+  | 'shard_count_unknown' | 'slow_loop' | 'concurrent_write' | 'read_denied' | 'rival_leaders' | 'no_answer';
 
 /** One request to one node. */
 export interface Attempt {

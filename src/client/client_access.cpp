@@ -4,7 +4,7 @@
 
 #include "client/client_core.hpp"
 
-// `count_shards` is in connect/connect.cpp.
+// `count_shards` is in connect/connect.cpp, and `watch_many` in events/subscriptions.cpp.
 namespace norikv::detail {
 
 void ClientAccess::ask_fail_fast(Client& client, UniqueFunction<void(Result<void>, Duration)> callback) {

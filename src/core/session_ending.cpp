@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -10,6 +11,17 @@ namespace {
 
 Ending ending_of(ErrorCode code) {
   return code == ErrorCode::deadline_exceeded ? Ending::out_of_time : Ending::interrupted;
+}
+
+/// See `ErrorFacts::silent_nodes`.
+std::string silent_nodes(const ClusterState& cluster, const Streams& streams, TimePoint now) {
+  std::string addresses;
+  for (std::size_t node = 0; node < cluster.index_count(); ++node) {
+    if (!cluster.present(node)) continue;
+    if (cluster.health(node) != NodeHealth::down && !streams.is_overdue(node, now)) return {};
+    addresses.append(addresses.empty() ? "" : ", ").append(cluster.address(node));
+  }
+  return addresses;
 }
 
 }  // namespace
@@ -95,6 +107,7 @@ ErrorFacts Session::facts_of(const Operation& op, Ending ending, const Verdict& 
   }
   facts.may_be_cluster = cluster.may_be_cluster();
   facts.has_only_down_nodes = cluster.count_nodes(NodeHealth::down) == cluster.node_count();
+  facts.silent_nodes = silent_nodes(cluster, streams_, now);
   facts.noticed_late = noticed_late;
   facts.write.key_is_busy = op.writes() && is_of_key(op.request().method) && writes_.is_key_busy(op.request().place());
   facts.write.one_at_a_time = env_.options.writes.in_flight_per_shard == 1;

@@ -141,7 +141,7 @@ core::Callback Combiner::callback_of(Key& key, const Request& request) {
 // --- 2. run the functions of updates ---
 
 void Combiner::start_round(Key& key, const std::optional<Entry>& found) {
-  key.group.round = Round{core::version_of(found), found};
+  key.group.round = Round{.found = core::version_of(found), .entry = found, .is_first = !key.group.round};
   key.next = key.members.begin();
   for (Member& member : key.members) member.stores = false;
 }
@@ -162,7 +162,8 @@ std::optional<core::Decide> Combiner::next_update(const core::Decide& of_group, 
   while (key.next != key.members.end() && (key.next->grouped || (!of_group.corrects && joins(*key.next, key, now)))) {
     const auto member = key.next++;
     member->grouped = true;
-    if (rounds_left(member->request) == 0) {
+    const bool has_had_conflict = !key.group.round->is_first && !of_group.corrects && member->has_stored;
+    if (rounds_left(member->request) == 0 || (has_had_conflict && now > member->request.latest_round())) {
       fail_alone({&key, member}, ErrorCode::precondition_failed, "the key has another version", now);
       continue;
     }
@@ -228,7 +229,7 @@ void Combiner::finish_group(Key& key, const core::Outcome& outcome, TimePoint no
     }
     Error error = outcome.error();
     if (member->request.is_update() && !member->has_stored) error.maybe_applied = false;
-    const bool again = starts_over(*member, key.group, outcome.error());
+    const bool again = starts_over(*member, key.group, outcome.error(), now);
     if (again && !member->leaving) {
       member->grouped = false;
       member->stores = false;
@@ -279,11 +280,12 @@ core::Success Combiner::success_of(const Member& member, const Group& group, con
 }
 
 /// Whether the group has failed without effect, for a reason that is not this member's.
-bool Combiner::starts_over(const Member& member, const Group& group, const Error& error) {
+bool Combiner::starts_over(const Member& member, const Group& group, const Error& error, TimePoint now) {
   if (error.maybe_applied || error.code == ErrorCode::closed) return false;
   if (member.request.is_update()) {
     const bool conflict = group.round && error.code == ErrorCode::precondition_failed;
-    return rounds_left(member.request) > 0 && (conflict || member.request.deadline > group.deadline);
+    const bool has_time = conflict ? now <= member.request.latest_round() : member.request.deadline > group.deadline;
+    return rounds_left(member.request) > 0 && has_time;
   }
   const bool of_value = error.code == ErrorCode::invalid_argument || error.code == ErrorCode::out_of_range;
   return member.request.id != group.last && (group.withdrawn || of_value);

@@ -69,6 +69,7 @@ class Combiner {
     std::optional<Duration> ttl{};
     std::uint32_t state = 0;  // number of changes so far
     bool running = true;
+    bool is_first = true;  // Any other follows a conflict.
   };
   struct Group {
     core::OpId id{};
@@ -99,7 +100,7 @@ class Combiner {
   [[nodiscard]] static bool joins(const Member& member, const Key& key, TimePoint now);
   void finish_group(Key& key, const core::Outcome& outcome, TimePoint now);
   [[nodiscard]] static core::Success success_of(const Member& member, const Group& group, const core::Success& success);
-  [[nodiscard]] static bool starts_over(const Member& member, const Group& group, const Error& error);
+  [[nodiscard]] static bool starts_over(const Member& member, const Group& group, const Error& error, TimePoint now);
   bool postpone(Member& member, TimePoint now);
   void leave(Position position, ErrorCode code, TimePoint now);
   void fail_alone(Position position, ErrorCode code, std::string_view why, TimePoint now);

@@ -62,6 +62,18 @@ std::string_view to_string(LeaderSource source) noexcept {
   return "unknown";
 }
 
+std::string_view to_string(Availability availability) noexcept {
+  switch (availability) {
+    case Availability::available:
+      return "available";
+    case Availability::unavailable:
+      return "unavailable";
+    case Availability::unknown:
+      break;
+  }
+  return "unknown";
+}
+
 std::string_view to_string(ConnectionState state) noexcept {
   switch (state) {
     case ConnectionState::connecting:

@@ -103,6 +103,8 @@ std::string to_text(Version version) { return detail::Printable{version}.text; }
 bool has_phase(const Error& error) noexcept {
   // The error of a whole bulk call or of a wait has no shard, and its phase is only the member's default.
   if (!error.shard && error.phase == Phase::queued) return false;
+  // No leader is known because no node answers, so that phase would point to the wrong cause.
+  if (error.cause == ErrorCause::no_answer && error.phase == Phase::awaiting_leader) return false;
   const ErrorCode code = error.code;
   return code == ErrorCode::deadline_exceeded || code == ErrorCode::cancelled || code == ErrorCode::closed;
 }
@@ -216,6 +218,8 @@ std::string_view to_string(ErrorCause cause) noexcept {
       return "read_denied";
     case ErrorCause::rival_leaders:
       return "rival_leaders";
+    case ErrorCause::no_answer:
+      return "no_answer";
   }
   return "unknown";
 }

@@ -149,6 +149,15 @@ std::string print_text(Print, const KeyEvent& event) {
   return in_quotes(event.key) + " " + text(event.change) + ": " + (event.error ? text(event.error) : text(event.after));
 }
 
+std::string print_text(Print, const KeySetEvent& event) {
+  return fmt::format("{} keys, {} changed, {} left{}", event.entries.size(), event.changed.size(), event.left.size(),
+                     event.error ? ": " + text(event.error) : "");
+}
+
+std::string print_text(Print, const MemberListEvent& event) { return listed(event.members); }
+
+std::string print_text(Print, const AvailabilityEvent& event) { return text(event.state) + in_brackets(event.reason); }
+
 // --- statistics ---
 
 std::string print_text(Print, const LatencyHistogram& latency) {

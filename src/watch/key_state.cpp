@@ -13,14 +13,14 @@ std::optional<KeyChange> change_between(const std::optional<Entry>& before, cons
 
 }  // namespace
 
-void KeyState::add(SubscriberId id, Duration interval) {
-  subscribers_.emplace(id, interval);
-  intervals_.insert(interval);
+void KeyState::add(SubscriberId id, Duration interval, Start start) {
+  subscribers_.emplace(id, Timing{interval, start});
+  timings_.emplace(interval, start);
   if (outage_) tell(id - 1, id, {KeyChange::interrupted, key_, {}, {}, *outage_});
 }
 
 void KeyState::remove(SubscriberId id) {
-  intervals_.erase(intervals_.find(subscribers_.at(id)));
+  timings_.erase(timings_.find(subscribers_.at(id)));
   subscribers_.erase(id);
 }
 

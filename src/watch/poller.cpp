@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include <norikv/routing.hpp>
+
 #include "util/earlier.hpp"
 #include "util/make_error.hpp"
 
@@ -31,7 +33,7 @@ std::size_t poll_limit(const LimitOptions& limits, std::size_t pending) {
 // --- subscriptions and writes ---
 
 std::optional<SubscriberId> Poller::try_subscribe(const std::string& name, std::uint64_t hash, Duration interval,
-                                                  TimePoint now) {
+                                                  Start start, TimePoint now) {
   const auto [first, last] = keys_.equal_range(hash);
   const auto found = std::find_if(first, last, [&](const auto& each) { return each.second.name() == name; });
   Key* key = found == last ? nullptr : &found->second;
@@ -43,7 +45,7 @@ std::optional<SubscriberId> Poller::try_subscribe(const std::string& name, std::
     key = &keys_.emplace(std::piecewise_construct, std::tuple{hash}, std::tie(name, hash, notices_))->second;
     schedule(*key, now);
   }
-  key->state_.add(++last_subscriber_, interval);
+  key->state_.add(++last_subscriber_, interval, start);
   subscribers_.emplace(last_subscriber_, key);
   poll_soon(*key, now);
   return last_subscriber_;
@@ -56,6 +58,8 @@ void Poller::unsubscribe(SubscriberId id) {
   --watched_;
   if (key.place_ == Key::Place::schedule)
     schedule_of(key).erase(key.in_schedule_);
+  else if (key.place_ == Key::Place::queue)
+    shards_.at(key.shard_).queue.erase(key.in_schedule_);
   else if (key.place_ == Key::Place::waiting)
     stop_waiting(key);
   else
@@ -90,14 +94,26 @@ void Poller::poll_soon(Key& key, TimePoint now) {
   schedule(key, now);
 }
 
-TimePoint Poller::next_due(TimePoint polled, Duration interval) {
-  const TimePoint due = polled + interval - random_.jitter(interval / 10);
+TimePoint Poller::next_due(const Key& key) {
+  const Duration interval = key.state_.interval();
+  if (key.state_.start() == Start::together) {
+    // The period leaves a margin for a poll that starts later in its round than before.
+    const Duration period = interval - interval / 20;
+    return key.polled_ + period - (key.polled_.time_since_epoch() + phase_) % period;
+  }
+  const TimePoint due = key.polled_ + interval - random_.jitter(interval / 10);
   return due - due.time_since_epoch() % std::min(interval / 20, batch_interval);
 }
 
 std::optional<TimePoint> Poller::next_deadline(std::size_t limit) const {
-  const auto check = waiting_.empty() && polls_.empty() ? std::nullopt : std::optional{next_check_};
+  const bool has_check = !waiting_.empty() || !polls_.empty() || has_queued_keys();
+  const auto check = has_check ? std::optional{next_check_} : std::nullopt;
   return util::earlier(check, util::earlier(next_start(small_keys_, limit), next_start(large_keys_, limit)));
+}
+
+bool Poller::is_polling(TimePoint now) const {
+  const auto is_due = [now](const Schedule& keys) { return !keys.empty() && keys.begin()->first <= now; };
+  return !polls_.empty() || is_due(small_keys_) || is_due(large_keys_);
 }
 
 /// When the first of these keys may be polled; none if another poll must end first.
@@ -110,15 +126,42 @@ std::optional<TimePoint> Poller::next_start(const Schedule& keys, std::size_t li
   return std::max(due, window_.paused_until());
 }
 
-/// Of the keys that may be polled now, the one that has been due longest; or null.
-Poller::Key* Poller::take_due(std::size_t limit, TimePoint now) {
+/// Of the keys that may be polled now, the one that has been due longest; empty if there is none.
+Poller::Schedule::node_type Poller::take_due(std::size_t limit, TimePoint now) {
   Schedule* chosen = nullptr;
   for (Schedule* const keys : {&large_keys_, &small_keys_}) {
     const std::optional<TimePoint> start = next_start(*keys, limit);
     if (!start || *start > now) continue;
     if (chosen == nullptr || keys->begin()->first < chosen->begin()->first) chosen = keys;
   }
-  return chosen == nullptr ? nullptr : chosen->extract(chosen->begin()).mapped();
+  return chosen == nullptr ? Schedule::node_type{} : chosen->extract(chosen->begin());
+}
+
+// --- the queues of the shards ---
+
+std::size_t Poller::share_of(std::size_t limit) const {
+  return std::max<std::size_t>(limit / server_.total_shards(), 1);
+}
+
+/// The key keeps its due time, so it is among the next to be polled.
+void Poller::dequeue_first(Shard& shard) {
+  Schedule::node_type first = shard.queue.extract(shard.queue.begin());
+  Key& key = *first.mapped();
+  key.place_ = Key::Place::schedule;
+  key.in_schedule_ = schedule_of(key).insert(std::move(first));
+}
+
+/// A queue normally moves on when a poll of its shard ends. But the share can grow, and a dequeued key may not be polled.
+void Poller::check_queues(std::size_t limit) {
+  const std::size_t share = share_of(limit);
+  for (auto& [number, shard] : shards_) {
+    for (std::size_t polls = shard.polls; polls < share && !shard.queue.empty(); ++polls) dequeue_first(shard);
+  }
+  std::erase_if(shards_, [](const auto& each) { return each.second.polls == 0 && each.second.queue.empty(); });
+}
+
+bool Poller::has_queued_keys() const {
+  return std::ranges::any_of(shards_, [](const auto& each) { return !each.second.queue.empty(); });
 }
 
 // --- polls ---
@@ -132,6 +175,7 @@ Poller::Key* Poller::try_start(std::size_t limit, TimePoint now) {
   if (now >= next_check_) {
     next_check_ = now + check_interval;
     interruptions_ = 0;
+    check_queues(limit);
     check_waiting(now);
     if (interruptions_ <= keys_per_turn) check_polls(limit, now);
   }
@@ -141,15 +185,23 @@ Poller::Key* Poller::try_start(std::size_t limit, TimePoint now) {
     server_.test(ByteWindow::sample_lifetime, now);
   }
   for (std::size_t moved = 0; moved < keys_per_turn; ++moved) {
-    Key* const due = take_due(limit, now);
-    if (due == nullptr) break;
-    Key& key = *due;
+    Schedule::node_type due = take_due(limit, now);
+    if (due.empty()) break;
+    Key& key = *due.mapped();
+    key.shard_ = jump_hash(key.hash_, server_.total_shards());
+    Shard& shard = shards_[key.shard_];
+    if (shard.polls >= share_of(limit)) {
+      key.place_ = Key::Place::queue;
+      key.in_schedule_ = shard.queue.insert(std::move(due));
+      continue;
+    }
     if (!std::exchange(key.may_open_, false) && key.has_been_read() && server_.awaits_listing(key.hash_)) {
       move_to(waiting_, key, Key::Place::waiting, now);
       if (!delay_) delay_.emplace(random_, server_.progress(), now);
       continue;
     }
     move_to(polls_, key, Key::Place::poll, now);
+    ++shard.polls;
     key.polled_ = now;
     key.polls_again_ = false;
     key.share_ = window_.reserve(bytes_to_reserve(key));
@@ -168,13 +220,16 @@ void Poller::move_to(std::list<Key*>& list, Key& key, Key::Place place, TimePoin
 
 void Poller::on_result(Key& key, Result<std::optional<Entry>> result, TimePoint now) {
   polls_.erase(key.in_list_);
+  Shard& shard = shards_.at(key.shard_);
+  --shard.polls;
+  if (!shard.queue.empty()) dequeue_first(shard);
   window_.release(key.share_);
   if (!key.state_.has_subscribers()) return erase(key);
   if (result) {
     key.unreadable_since_.reset();
     record_size(key, *result ? (*result)->value.size() : 0, now);
     key.state_.on_read(std::move(*result));
-    return schedule(key, key.polls_again_ ? now : std::max(now, next_due(key.polled_, key.state_.interval())));
+    return schedule(key, key.polls_again_ ? now : std::max(now, next_due(key)));
   }
   // The client has found that it can't take the lock, which says nothing about the key.
   if (result.error().code == ErrorCode::cancelled) return schedule(key, now);
@@ -212,6 +267,7 @@ bool Poller::try_interrupt(Key& key, const Error& error, TimePoint now) {
 void Poller::check_polls(std::size_t limit, TimePoint now) {
   std::optional<Error> failure;
   std::size_t failing = 0;
+  std::map<std::uint32_t, std::size_t> failing_by_shard;
   for (Key* const key : polls_) {
     if (now < key->polled_ + shortest_outage) break;
     std::optional<Error> error = server_.failure_of(*key);
@@ -221,6 +277,10 @@ void Poller::check_polls(std::size_t limit, TimePoint now) {
     if (error->code == ErrorCode::not_leader) continue;
     ++failing;
     key->state_.on_outage(*error);
+    // If all polls of a shard fail, the keys that wait for them can't be read either.
+    Shard& shard = shards_.at(key->shard_);
+    if (++failing_by_shard[key->shard_] == shard.polls && try_interrupt_due(shard.queue, shard.checked, *error, now))
+      shard.checked = TimePoint::min();
     failure = std::move(error);
   }
   if (failing < limit) return;

@@ -32,8 +32,12 @@ class Server;
 /// waits while no view lists its shard. The server has then restarted, and the polls of all such programs would open
 /// the shard at the same moment.
 ///
-/// So a key is in one of three places: in a schedule, among the waiting keys, or being polled. Keys with small values
-/// have their own schedule, so that they do not wait behind keys for which the `ByteWindow` has no room.
+/// Each shard may have an equal share of the polls in flight, so that one which stalls leaves room for the others. Its
+/// further keys wait in a queue of their own.
+///
+/// So a key is in one of four places: in a schedule, in its shard's queue, among the waiting keys, or being polled. Keys
+/// with small values have their own schedule, so that they do not wait behind keys for which the `ByteWindow` has no
+/// room.
 class Poller {
  public:
   /// A key that is unreadable for less is not reported: a connection was replaced, for no server restarts that fast.
@@ -51,11 +55,11 @@ class Poller {
   class Key;
   using Schedule = std::multimap<TimePoint, Key*>;
 
-  Poller(Server& server, std::uint64_t seed) : server_(server), random_(seed) {}
+  Poller(Server& server, std::uint64_t seed) : server_(server), random_(seed), phase_(util::Random{seed}.jitter(max_duration)) {}
 
   /// None if that would exceed `max_watched_keys`. `hash`: of the key as it is sent.
   [[nodiscard]] std::optional<SubscriberId> try_subscribe(const std::string& name, std::uint64_t hash,
-                                                          Duration interval, TimePoint now);
+                                                          Duration interval, Start start, TimePoint now);
   void unsubscribe(SubscriberId id);
   /// A write of this client has ended.
   void on_written(std::uint64_t hash, TimePoint now);
@@ -67,6 +71,9 @@ class Poller {
   void on_test_result(std::optional<Error> error, TimePoint now);
   /// When to call `try_start` again, if no poll ends before.
   [[nodiscard]] std::optional<TimePoint> next_deadline(std::size_t limit) const;
+
+  /// Whether a poll is in flight, or is due.
+  [[nodiscard]] bool is_polling(TimePoint now) const;
 
   [[nodiscard]] std::vector<Notice> take_notices() { return std::exchange(notices_, {}); }
   /// Including those that only wait for the end of their last poll.
@@ -80,12 +87,13 @@ class Poller {
 
    private:
     friend Poller;
-    enum class Place : std::uint8_t { schedule, waiting, poll };
+    enum class Place : std::uint8_t { schedule, queue, waiting, poll };
 
     KeyState state_;
     const std::uint64_t hash_;
     Place place_ = Place::schedule;
-    Schedule::iterator in_schedule_;
+    std::uint32_t shard_ = 0;                // while it is queued or polled; the number of shards can change
+    Schedule::iterator in_schedule_;         // or in its shard's queue
     std::list<Key*>::iterator in_list_;      // `waiting_` or `polls_`
     TimePoint polled_{};                     // the start of its latest poll
     bool polls_again_ = false;               // the poll in flight is older than a write or a subscription
@@ -96,13 +104,23 @@ class Poller {
   };
 
  private:
+  struct Shard {
+    std::size_t polls = 0;
+    Schedule queue;                        // the keys that are due, and exceed the shard's share
+    TimePoint checked = TimePoint::min();  // like `small_checked_`
+  };
+
   [[nodiscard]] Schedule& schedule_of(const Key& key);
   void schedule(Key& key, TimePoint due);
   void poll_soon(Key& key, TimePoint now);
-  [[nodiscard]] TimePoint next_due(TimePoint polled, Duration interval);
+  [[nodiscard]] TimePoint next_due(const Key& key);
   [[nodiscard]] std::size_t bytes_to_reserve(const Key& key) const;
   [[nodiscard]] std::optional<TimePoint> next_start(const Schedule& keys, std::size_t limit) const;
-  [[nodiscard]] Key* take_due(std::size_t limit, TimePoint now);
+  [[nodiscard]] Schedule::node_type take_due(std::size_t limit, TimePoint now);
+  [[nodiscard]] std::size_t share_of(std::size_t limit) const;
+  void dequeue_first(Shard& shard);
+  void check_queues(std::size_t limit);
+  [[nodiscard]] bool has_queued_keys() const;
   void record_size(Key& key, std::size_t size, TimePoint now);
   void move_to(std::list<Key*>& list, Key& key, Key::Place place, TimePoint now);
   void stop_waiting(Key& key);
@@ -116,6 +134,7 @@ class Poller {
 
   Server& server_;
   util::Random random_;
+  const Duration phase_;  // of the polls that start together, so that those of several clients do not
   std::vector<Notice> notices_;
   std::unordered_multimap<std::uint64_t, Key> keys_;  // by hash
   std::unordered_map<SubscriberId, Key*> subscribers_;
@@ -125,6 +144,7 @@ class Poller {
   Schedule small_keys_;
   Schedule large_keys_;    // also those that have not been read yet
   std::list<Key*> polls_;  // oldest first
+  std::unordered_map<std::uint32_t, Shard> shards_;
   ByteWindow window_;
   // A moving average of the sizes of values. It stands in for one that is not known yet.
   std::size_t usual_size_ = ByteWindow::queued_bytes / 16;
@@ -145,6 +165,7 @@ class Server {
  public:
   /// See `core::ShardKnowledge::awaits_listing`. False if the client takes the lock for openings.
   [[nodiscard]] virtual bool awaits_listing(std::uint64_t hash) const = 0;
+  [[nodiscard]] virtual std::uint32_t total_shards() const = 0;
   /// A number that changes when a node starts, and when a view lists another shard.
   [[nodiscard]] virtual std::uint64_t progress() const = 0;
   /// `core::Session::present_failure` of the key's poll.

@@ -207,7 +207,7 @@ TEST_CASE("Causes keep their numbers and names") {
   for (const char* name :
        {"none", "connection_refused", "no_connection", "proxy_answer", "no_leader", "leader_lost", "shard_opening",
         "wrong_shard_count", "writes_dropped", "write_unconfirmed", "busy_key", "busy_shard", "loop_blocked",
-        "shard_count_unknown", "slow_loop", "concurrent_write", "read_denied", "rival_leaders", "unknown"})
+        "shard_count_unknown", "slow_loop", "concurrent_write", "read_denied", "rival_leaders", "no_answer", "unknown"})
     CHECK(to_string(static_cast<ErrorCause>(number++)) == name);
 }
 

@@ -28,7 +28,7 @@ class Link final : watch::Server {
     for (int i = 0; i < keys; ++i) {
       const std::string name = std::to_string(keys_.size());
       keys_[name] = {size, now_};
-      REQUIRE(poller_.try_subscribe(name, keys_.size(), 1s, now_));
+      REQUIRE(poller_.try_subscribe(name, keys_.size(), 1s, watch::Start::at_random, now_));
     }
   }
 
@@ -61,6 +61,7 @@ class Link final : watch::Server {
   };
 
   [[nodiscard]] bool awaits_listing(std::uint64_t /*hash*/) const override { return false; }
+  [[nodiscard]] std::uint32_t total_shards() const override { return 1; }
   [[nodiscard]] std::uint64_t progress() const override { return 0; }
   [[nodiscard]] std::optional<Error> failure_of(const Poller::Key& /*key*/) const override { return std::nullopt; }
   void test(Duration /*timeout*/, TimePoint /*now*/) override {

@@ -70,6 +70,7 @@ class FullClient : private test::Driver::Host, private watch::Server {
 
   // watch::Server
   [[nodiscard]] bool awaits_listing(std::uint64_t hash) const override;
+  [[nodiscard]] std::uint32_t total_shards() const override { return session_.total_shards(); }
   [[nodiscard]] std::uint64_t progress() const override { return open_.size(); }
   [[nodiscard]] std::optional<Error> failure_of(const watch::Poller::Key& key) const override;
   void test(Duration timeout, TimePoint now) override;

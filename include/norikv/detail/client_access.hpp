@@ -1,11 +1,13 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include <norikv/client.hpp>
+#include <norikv/detail/key_lists.hpp>
 #include <norikv/export.hpp>
 
 namespace norikv::detail {
@@ -25,6 +27,13 @@ struct ClientAccess {
   static NORIKV_EXPORT void ask_fail_fast(Client& client, UniqueFunction<void(Result<void>, Duration)> callback);
   /// [loop thread] Adds the cause `slow_loop` to the error of a refused write, if that applies.
   static NORIKV_EXPORT void name_slow_loop(const Client& client, Error& error, std::string_view key);
+
+  // For the add-on, which can't use a `Subject`, because a worker would not wait for its handles.
+
+  /// `watch_many` with these lists, for one subscription.
+  [[nodiscard]] static NORIKV_EXPORT Observable<KeySetEvent> watch_many(const Client& client,
+                                                                        std::shared_ptr<KeyLists> lists,
+                                                                        const WatchOptions& options);
 
   // For the add-on, in a process that is exiting.
 

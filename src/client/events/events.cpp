@@ -1,5 +1,7 @@
 #include "client/events/events.hpp"
 
+#include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "util/members.hpp"
@@ -47,8 +49,20 @@ std::vector<MemberEvent> Events::replay(std::type_identity<MemberEvent>, const S
   return events;
 }
 
+std::vector<MemberListEvent> Events::replay(std::type_identity<MemberListEvent>, const State&) const {
+  if (!member_list_) return {};
+  return {*member_list_};
+}
+
+std::vector<AvailabilityEvent> Events::replay(std::type_identity<AvailabilityEvent>, const State&) const {
+  if (!availability_.state()) return {};
+  return {*availability_.state()};
+}
+
 bool Events::has_cluster_subscribers() const {
-  return !std::get<Publisher<MemberEvent>>(publishers_).empty() ||
+  return !std::get<Publisher<MemberListEvent>>(publishers_).empty() ||
+         !std::get<Publisher<AvailabilityEvent>>(publishers_).empty() ||
+         !std::get<Publisher<MemberEvent>>(publishers_).empty() ||
          !std::get<Publisher<TopologyEvent>>(publishers_).empty() ||
          !std::get<Publisher<LeadershipEvent>>(publishers_).empty();
 }
@@ -70,6 +84,7 @@ void Events::log_health(const TopologyEvent& event) {
 
 void Events::publish(TopologyEvent event) {
   log_health(event);
+  availability_.on_event(event);
   for (const LeaderChange& change : event.leaders_changed) {
     if (may_not_exist(change.shard, *event.after)) continue;
     log(LogLevel::debug, [&] {
@@ -97,6 +112,7 @@ void Events::publish(const ConnectionEvent& event) {
     return "topology stream of " + event.node + ": " + std::string{to_string(event.state)} +
            (event.detail.empty() ? "" : " (" + event.detail + ")");
   });
+  availability_.on_event(event);
   publisher<ConnectionEvent>().publish(event);
 }
 
@@ -108,7 +124,22 @@ void Events::publish(const MemberEvent& event) {
 
 void Events::publish(const WarningEvent& event) {
   log(LogLevel::warning, [&] { return event.message; });
+  availability_.on_event(event);
   publisher<WarningEvent>().publish(event);
+}
+
+bool Events::has_other_members(const ClusterView& cluster) const {
+  if (!member_list_) return !cluster.members.empty();
+  const auto fields = [](const MemberView& member) { return std::tie(member.id, member.address, member.state); };
+  return !std::ranges::equal(cluster.members, member_list_->members, {}, fields, fields);
+}
+
+void Events::publish_states(const ClusterView& cluster) {
+  if (has_other_members(cluster)) {
+    member_list_ = MemberListEvent{{cluster.members.begin(), cluster.members.end()}};
+    publisher<MemberListEvent>().publish(*member_list_);
+  }
+  if (availability_.update()) publisher<AvailabilityEvent>().publish(*availability_.state());
 }
 
 }  // namespace norikv::detail

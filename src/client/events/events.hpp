@@ -2,6 +2,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <tuple>
 #include <type_traits>
@@ -11,13 +12,15 @@
 #include <norikv/options.hpp>
 
 #include "client/events/publisher.hpp"
+#include "watch/availability.hpp"
 
 namespace norikv::detail {
 
 /// The subscribers of a client: publishes events to them, and writes the log. [loop thread]
 class Events {
  public:
-  explicit Events(const ClientOptions& options) : options_(options) {}
+  Events(const ClientOptions& options, const ClusterView& cluster)
+      : options_(options), availability_(cluster, options.connection.watch_topology) {}
 
   /// The state that is replayed to a new subscriber.
   struct State {
@@ -30,7 +33,7 @@ class Events {
     for (const Event& event : replay(std::type_identity<Event>{}, state)) slot.deliver(event);
     publisher<Event>().add(slot);
   }
-  /// Whether someone subscribes to members, topology or leaders. The other events are about the client itself.
+  /// Whether someone subscribes to events of the cluster. The other events are about the client itself.
   [[nodiscard]] bool has_cluster_subscribers() const;
   /// Ends all subscriptions.
   void end();
@@ -40,6 +43,9 @@ class Events {
   void publish(const MemberEvent& event);
   void publish(const WarningEvent& event);
   void publish(const LoadEvent& event) { publisher<LoadEvent>().publish(event); }
+  /// Publishes the list of members and the availability, if they have changed.
+  void publish_states(const ClusterView& cluster);
+  [[nodiscard]] bool has_other_members(const ClusterView& cluster) const;
   /// Logs a warning that has no event.
   void warn(const std::string& line) const {
     log(LogLevel::warning, [&] { return line; });
@@ -62,6 +68,8 @@ class Events {
   static std::vector<MemberEvent> replay(std::type_identity<MemberEvent>, const State& state);
   static std::vector<LoadEvent> replay(std::type_identity<LoadEvent>, const State& state) { return {state.load}; }
   static std::vector<WarningEvent> replay(std::type_identity<WarningEvent>, const State&) { return {}; }
+  [[nodiscard]] std::vector<MemberListEvent> replay(std::type_identity<MemberListEvent>, const State&) const;
+  [[nodiscard]] std::vector<AvailabilityEvent> replay(std::type_identity<AvailabilityEvent>, const State&) const;
 
   template <class Event>
   [[nodiscard]] Publisher<Event>& publisher() {
@@ -75,9 +83,11 @@ class Events {
 
   const ClientOptions& options_;
   std::tuple<Publisher<TopologyEvent>, Publisher<LeadershipEvent>, Publisher<ConnectionEvent>, Publisher<LoadEvent>,
-             Publisher<MemberEvent>, Publisher<WarningEvent>>
+             Publisher<MemberEvent>, Publisher<WarningEvent>, Publisher<MemberListEvent>, Publisher<AvailabilityEvent>>
       publishers_;
   std::map<std::string, LoggedNode> nodes_;  // by address
+  watch::AvailabilityTracker availability_;
+  std::optional<MemberListEvent> member_list_;  // the latest one
 };
 
 }  // namespace norikv::detail

@@ -4,9 +4,18 @@
 
 #include "client/client_core.hpp"
 #include "client/requests/validation.hpp"
+#include "util/earlier.hpp"
 #include "util/make_error.hpp"
 
 namespace norikv::detail {
+namespace {
+
+std::optional<Error> check_interval(Duration interval) {
+  if (interval >= std::chrono::milliseconds{1} && interval <= max_duration) return std::nullopt;
+  return util::invalid_option("WatchOptions::interval", "must be between 1 ms and ten years");
+}
+
+}  // namespace
 
 KeyWatches::KeyWatches(const ClientOptions& options, core::Session& session, const flow::Admission& admission,
                        std::atomic<std::uint64_t>& next_operation)
@@ -18,16 +27,27 @@ KeyWatches::KeyWatches(const ClientOptions& options, core::Session& session, con
 
 // --- subscribers ---
 
-void KeyWatches::add(const SlotOf<KeyEvent>& slot, const std::string& key, const WatchOptions& options, TimePoint now) {
+Result<watch::SubscriberId> KeyWatches::subscribe(const std::string& key, Duration interval, watch::Start start,
+                                                  TimePoint now) {
   client::Draft draft = client::Drafts{options_, now}.get(key, {});
-  if (options.interval < std::chrono::milliseconds{1} || options.interval > max_duration)
-    draft.check(util::invalid_option("WatchOptions::interval", "must be between 1 ms and ten years"));
-  if (draft.invalid) return reject(slot, key, std::move(*draft.invalid));
-  const auto id = poller_.try_subscribe(key, draft.request.key, options.interval, now);
-  if (!id) {
-    const std::string why = "a client watches at most " + std::to_string(max_watched_keys) + " keys";
-    return reject(slot, key, util::make_error(ErrorCode::overloaded, why));
-  }
+  draft.check(check_interval(interval));
+  if (draft.invalid) return tl::make_unexpected(std::move(*draft.invalid));
+  if (const auto id = poller_.try_subscribe(key, draft.request.key, interval, start, now)) return *id;
+  const std::string why = "a client watches at most " + std::to_string(max_watched_keys) + " keys";
+  return tl::make_unexpected(util::make_error(ErrorCode::overloaded, why));
+}
+
+template <class Event>
+void KeyWatches::reject(const SlotOf<Event>& slot, Event event) {
+  session_.defer([slot, last = std::move(event)] {
+    slot.deliver(last);
+    slot->end();
+  });
+}
+
+void KeyWatches::add(const SlotOf<KeyEvent>& slot, const std::string& key, const WatchOptions& options, TimePoint now) {
+  const Result<watch::SubscriberId> id = subscribe(key, options.interval, watch::Start::at_random, now);
+  if (!id) return reject(slot, KeyEvent{KeyChange::rejected, key, {}, {}, id.error()});
   slots_.emplace(*id, slot);
   slot->set_removal([this, subscriber = *id] {
     poller_.unsubscribe(subscriber);
@@ -36,20 +56,22 @@ void KeyWatches::add(const SlotOf<KeyEvent>& slot, const std::string& key, const
   queue_events();
 }
 
-void KeyWatches::reject(const SlotOf<KeyEvent>& slot, const std::string& key, Error error) {
-  session_.defer([slot, event = KeyEvent{KeyChange::rejected, key, {}, {}, std::move(error)}] {
-    slot.deliver(event);
-    slot->end();
-  });
+void KeyWatches::add(const SlotOf<KeySetEvent>& slot, std::shared_ptr<KeyLists> lists, const WatchOptions& options) {
+  if (std::optional<Error> wrong = check_interval(options.interval))
+    return reject(slot, KeySetEvent{.error = std::move(wrong)});
+  sets_.add(slot, std::move(lists), options.interval);
 }
 
 void KeyWatches::queue_events() {
-  for (watch::Notice& notice : poller_.take_notices())
+  for (watch::Notice& notice : poller_.take_notices()) {
+    if (sets_.try_take(notice, now())) continue;
     session_.defer([slot = slots_.at(notice.subscriber), event = std::move(notice.event)] { slot.deliver(*event); });
+  }
 }
 
 bool KeyWatches::end_some() {
   constexpr std::size_t most = 4096;  // a few milliseconds
+  sets_.end();
   for (std::size_t ended = 0; ended < most && !slots_.empty(); ++ended) slots_.extract(slots_.begin()).mapped()->end();
   return slots_.empty();
 }
@@ -58,6 +80,7 @@ bool KeyWatches::end_some() {
 
 void KeyWatches::run(TimePoint now) {
   if (session_.is_closing()) return;
+  sets_.run(poller_.is_polling(now), now);
   const std::size_t most = limit();
   while (watch::Poller::Key* const key = poller_.try_start(most, now)) poll(*key, now);
   queue_events();
@@ -86,7 +109,7 @@ core::OpId KeyWatches::submit(client::Draft draft, GetCallback callback, TimePoi
 }
 
 std::optional<TimePoint> KeyWatches::next_deadline() const {
-  return session_.is_closing() ? std::nullopt : poller_.next_deadline(limit());
+  return session_.is_closing() ? std::nullopt : util::earlier(poller_.next_deadline(limit()), sets_.next_deadline());
 }
 
 void KeyWatches::close(TimePoint now) {

@@ -15,7 +15,7 @@ Slot::Slot(std::weak_ptr<SlotOwner> owner, ScopeRef scope)
 
 Slot& Slot::add_child(const std::shared_ptr<SlotOwner>& owner) {
   if (owner->raw_loop() != owner_.lock()->raw_loop()) {
-    static_cast<void>(std::fputs("norikv: combine_latest needs observables of one loop\n", stderr));
+    static_cast<void>(std::fputs("norikv: combine_latest and watch_many need observables of one loop\n", stderr));
     std::terminate();
   }
   ScopeRef scope;

@@ -22,6 +22,13 @@ class SlotOwner : public ScopeObserver {
   template <class Event, class Add>
   [[nodiscard]] static Observable<Event> observable(std::shared_ptr<SlotOwner> owner, Add add);
 
+  /// Subscribes to `source` as a part of the subscription of `parent`. Call it in `add`, before the owner gets the slot.
+  /// [any thread]
+  template <class Event>
+  static void connect_beside(const Observable<Event>& source, Slot& parent, Subscriber<Event> subscriber) {
+    source.connect_beside(parent, std::move(subscriber));
+  }
+
   // [any thread] Both wait for a later turn, because the subscriber may be running.
   virtual void release_later(std::shared_ptr<Slot> slot) = 0;
   /// Ends the slot at once if the owner has released its loop.
@@ -51,7 +58,8 @@ class Slot : public std::enable_shared_from_this<Slot> {
   Slot(std::weak_ptr<SlotOwner> owner, ScopeRef scope);
   /// Call it once, before the owner gets the slot. [any thread]
   void set_subscriber(Subscriber<AnyEvent> subscriber) { subscriber_ = std::move(subscriber); }
-  /// A slot of the same scope, which is unsubscribed with this one. Call it before `set_subscriber`. [any thread]
+  /// A slot of the same scope, which is unsubscribed with this one. Call it before the owner gets this
+  /// one. [any thread]
   [[nodiscard]] Slot& add_child(const std::shared_ptr<SlotOwner>& owner);
   /// Null once the client or subject is destroyed. [any thread]
   [[nodiscard]] std::shared_ptr<SlotOwner> owner() const { return owner_.lock(); }
@@ -100,6 +108,7 @@ class SlotOf {
     if (slot_->is_open()) slot_->subscriber_.on_event(&event);
   }
   Slot* operator->() const { return slot_.get(); }
+  Slot& operator*() const { return *slot_; }
 
  private:
   friend class SlotOwner;

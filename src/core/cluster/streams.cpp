@@ -6,6 +6,7 @@
 
 #include "core/cluster/outages.hpp"
 #include "core/grpc_status.hpp"
+#include "core/server_assumptions.hpp"
 #include "util/text.hpp"
 
 namespace norikv::core {
@@ -140,6 +141,12 @@ void Streams::on_answer(std::size_t node, NodeHealth health, TimePoint now) {
   if (health == NodeHealth::down) end_backoff(node, now);
   const bool is_opening = is(node, ConnectionState::connecting) || health == NodeHealth::down;
   if (health != NodeHealth::up && is_opening && !stream.last_view) stream.first_view_due = now + longest_wait_for_view;
+}
+
+bool Streams::is_overdue(std::size_t node, TimePoint now) const {
+  if (!is(node, ConnectionState::connected) && !is(node, ConnectionState::silent)) return false;
+  const Stream& stream = *streams_[node];
+  return now - std::max(stream.last_view.value_or(TimePoint{}), stream.answered) > server::view_interval * 7 / 5;
 }
 
 std::optional<Streams::Report> Streams::on_timer(std::size_t node, NodeHealth health, TimePoint now) {

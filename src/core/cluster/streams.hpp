@@ -66,6 +66,9 @@ class Streams {
   [[nodiscard]] std::optional<TimePoint> last_view(std::size_t node) const {
     return has(node) ? streams_[node]->last_view : std::nullopt;
   }
+  /// Whether the node has sent neither a view nor an answer for much longer than between two views, although it has a
+  /// stream. That is a sign of a frozen node, before its health changes.
+  [[nodiscard]] bool is_overdue(std::size_t node, TimePoint now) const;
   /// A node that was down has answered, so its stream need not wait for the end of its backoff.
   void end_backoff(std::size_t node, TimePoint now) {
     if (is(node, ConnectionState::backing_off)) env_.timers.bring_forward(streams_[node]->timer, now);

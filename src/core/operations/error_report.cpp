@@ -110,6 +110,17 @@ bool add_unreached(Error& error, const ErrorFacts& facts) {
   return !latest.empty();
 }
 
+/// Names a server that has stopped answering. That also explains a missing leader, and what looks like an opening.
+bool add_silence(Error& error, const ErrorFacts& facts) {
+  // A blocked loop may not have read the answers.
+  if (facts.silent_nodes.empty() || !is_unanswered(error.code) || facts.noticed_late >= noticeable_delay) return false;
+  add(error, ErrorCause::no_answer, "the server does not answer at " + facts.silent_nodes);
+  // The attempts of a search can be older than the operation, and would only repeat that.
+  error.attempts.resize(std::min<std::size_t>(error.attempts.size(), facts.own_attempts));
+  error.attempts_made = facts.own_attempts;
+  return true;
+}
+
 /// With a wrong number of shards, writes of one shard collide, and requests go to the leaders of other shards.
 bool may_come_from_shard_count(ErrorCode code, const ErrorFacts& facts) {
   if (code != ErrorCode::deadline_exceeded) return code == ErrorCode::aborted || code == ErrorCode::not_leader;
@@ -284,13 +295,14 @@ bool explains_itself(Ending ending) {
 bool add_causes(Error& error, const ErrorFacts& facts) {
   if (drops_writes(facts)) add(error, ErrorCause::writes_dropped, never_stored(facts.write.losses));
   const bool unreached = add_unreached(error, facts);
-  add_shard_causes(error, facts);
+  const bool is_silent = !unreached && add_silence(error, facts);
+  if (!is_silent) add_shard_causes(error, facts);
   if (!facts.token_failure.empty()) add(error, ErrorCause::none, facts.token_failure);
   if (facts.noticed_late >= noticeable_delay) {
     add(error, ErrorCause::loop_blocked,
         "the event loop was blocked, and noticed the deadline " + util::to_text(facts.noticed_late) + " late");
   }
-  return unreached;
+  return unreached || is_silent;
 }
 
 /// Whether the deadline falls into a pause or into an attempt to connect is chance, and must not decide the code.

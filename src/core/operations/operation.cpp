@@ -70,6 +70,7 @@ ErrorFacts Operation::facts(Ending ending, Verdict verdict) const {
   }
   if (in_flight.any() && stage_effect() == Effect::write) facts.write.may_be_applied = true;
   failures.add_to(facts);
+  facts.own_attempts = failures.count();
   facts.has_recovered = has_recovered && waits_ != Waits::leader;
   facts.searches_leader = route.searching();
   facts.awaits_search = waits_ == Waits::leader;

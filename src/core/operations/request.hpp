@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -18,6 +19,7 @@
 #include "core/operations/obstacle.hpp"
 #include "core/operations/status_policy.hpp"
 #include "core/operations/ticket.hpp"
+#include "core/server_assumptions.hpp"
 #include "core/writes/conditional.hpp"
 #include "core/writes/place.hpp"
 #include "wire/wire.hpp"
@@ -93,6 +95,10 @@ struct Request {
   [[nodiscard]] bool is_recheck() const { return rechecks != OpId{}; }
   [[nodiscard]] bool is_update() const { return conditional && conditional->kind == Conditional::Kind::update; }
   [[nodiscard]] OperationKind kind() const { return is_update() ? OperationKind::update : kind_of(method); }
+  /// After a conflict, no further round of an update starts later than this, because its write could time out.
+  [[nodiscard]] TimePoint latest_round() const {
+    return deadline - std::min((deadline - submitted) / 4, server::time_for_a_write);
+  }
   [[nodiscard]] bool has_condition() const { return conditional || expected; }
   /// Whether it has a condition that the server does not check. The server compares only the version of a put.
   [[nodiscard]] bool only_client_checks() const { return conditional && !(method == wire::Method::put && expected); }

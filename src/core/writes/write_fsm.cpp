@@ -26,9 +26,13 @@ WriteStep WriteFsm::start(const WriteContext& context) {
   enter(request_.conditional || reads_first ? Stage::first_read : Stage::request);
 
   // If other clients compete with the write, it picks one of the next commits at random.
-  const std::uint32_t commits =
+  std::uint32_t commits =
       context.confirmer.commits_to_spread(request_, context.cluster.known_leader(request_.shard),
                                           context.pipeline.contention(request_.place(), context.now), context.now);
+  if (conflict_) {
+    const Duration left = std::max(request_.latest_round() - context.now, Duration{0});
+    commits = static_cast<std::uint32_t>(std::min<Duration::rep>(commits, left / server::commit_interval));
+  }
   if (commits == 0) return step::Send{};
   const auto skipped = static_cast<int>(context.env.random.below(commits));
   return step::Send{context.now + skipped * server::commit_interval +
@@ -216,9 +220,22 @@ WriteStep WriteFsm::follow(const WriteContext& context, const Conclusion& conclu
 
 WriteStep WriteFsm::on_conflict(const WriteContext& context, std::optional<Version> found) {
   context.pipeline.on_conflict(request_.place(), context.now);
-  if (!may_decide_again()) return fail_condition(found);
+  return try_begin_round(context, found) ? start(context) : fail_condition(found);
+}
+
+/// After a conflict. False if the write is no update, or has no round or no time left.
+bool WriteFsm::try_begin_round(const WriteContext& context, std::optional<Version> found) {
+  if (!may_decide_again() || context.now > request_.latest_round()) return false;
   request_.conditional->decided = false;
-  return start(context);
+  conflict_ = VersionMismatch{request_.expected, found};
+  return true;
+}
+
+std::optional<step::Fail> WriteFsm::failure_by_conflict() const {
+  if (!conflict_ || may_be_applied()) return std::nullopt;
+  step::Fail failure = fail_condition(conflict_->actual);
+  failure.why.mismatch = conflict_;
+  return failure;
 }
 
 /// A repeatable write starts over after an unknown outcome, as if its user had submitted it again.
@@ -368,8 +385,7 @@ Decision WriteFsm::on_refusal(const WriteContext& context, const Verdict& verdic
   if (correction_) return {Decision::Kind::finish};
   // A put without a version can be refused with the same code for other reasons.
   const bool has_changed = verdict.code == ErrorCode::precondition_failed && (request_.expected || verdict.mismatch);
-  if (has_changed && may_decide_again()) {
-    request_.conditional->decided = false;
+  if (has_changed && try_begin_round(context, verdict.mismatch ? verdict.mismatch->actual : std::nullopt)) {
     if (confirmation_.is_needed(context)) context.pipeline.on_conflict(request_.place(), context.now);
     return {Decision::Kind::start_over};
   }

@@ -125,6 +125,8 @@ class WriteFsm {
   [[nodiscard]] WriteSummary summary() const;
   /// The failure that a correction is trying to avert, if there is one.
   [[nodiscard]] std::optional<step::Fail> failure_without_correction() const;
+  /// The failure of an update that has met a conflict, for when its next round turns out to be too late.
+  [[nodiscard]] std::optional<step::Fail> failure_by_conflict() const;
 
  private:
   [[nodiscard]] Decide decide(std::optional<Entry> found);
@@ -135,6 +137,7 @@ class WriteFsm {
   [[nodiscard]] bool is_correction_needless() const;
   [[nodiscard]] WriteStep withdraw_correction(const WriteContext& context, std::optional<Version> found);
   [[nodiscard]] WriteStep on_conflict(const WriteContext& context, std::optional<Version> found);
+  [[nodiscard]] bool try_begin_round(const WriteContext& context, std::optional<Version> found);
   [[nodiscard]] WriteStep follow(const WriteContext& context, const Conclusion& conclusion);
   [[nodiscard]] step::Fail fail_unconfirmed(Ending ending) const;
   step::Send repeat(const WriteContext& context);
@@ -157,6 +160,7 @@ class WriteFsm {
   bool maybe_applied_before_ = false;       // an earlier attempt may have taken effect, and no read will tell
   std::optional<Verdict> unknown_outcome_;  // the last failure of an attempt that may have been applied
   std::unique_ptr<Correction> correction_;  // on the heap, because it is rare and every operation has this object
+  std::optional<VersionMismatch> conflict_;  // the latest one, after which an update has begun another round
   wire::Payload get_;                       // of the key
   std::string idempotency_key_;
   TimePoint read_at_{};                     // when the key was last seen unchanged
