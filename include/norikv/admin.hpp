@@ -16,6 +16,10 @@
 
 namespace norikv {
 
+namespace detail {
+class ThreadCheck;
+}  // namespace detail
+
 /// One replica of a shard, as the server reports it.
 struct ShardReplica {
   std::string node_id;  ///< The server's own name for it, such as "node0-shard3"; not an address.
@@ -71,6 +75,7 @@ class Admin {
 
  private:
   friend class Client;
+  friend class detail::ThreadCheck;
   explicit Admin(std::weak_ptr<detail::ClientCore> core) noexcept : core_(std::move(core)) {}
   std::weak_ptr<detail::ClientCore> core_;
 };

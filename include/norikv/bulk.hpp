@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include <norikv/detail/listed.hpp>
 #include <norikv/detail/ranges.hpp>
 #include <norikv/error.hpp>
 #include <norikv/scope.hpp>
@@ -22,6 +23,10 @@
 
 // Arguments and results of `Client::put_many` and `Client::remove_many`.
 namespace norikv {
+
+namespace detail {
+class Loan;
+}  // namespace detail
 
 using KeyValue = std::pair<std::string, std::string>;
 
@@ -32,17 +37,19 @@ template <class T>
 using Supply = UniqueFunction<void(Result<std::vector<T>>)>;
 
 /// The entries of a bulk call: a range, or a function that is asked for more as the call proceeds, a few thousand
-/// entries or a few megabytes ahead. The function is called and destroyed on the loop's thread, like a callback.
+/// entries or a few megabytes ahead. The function is called and destroyed on the loop's thread, like a callback. It
+/// must not throw, which would terminate the process.
 template <class T>
 class Source {
  public:
   // NOLINTBEGIN(google-explicit-constructor)
   Source(std::vector<T> entries) noexcept : entries_(std::move(entries)) {}
-  Source(std::initializer_list<T> entries) : entries_(entries) {}
+  Source(std::initializer_list<detail::Listed<T>> entries) : entries_(entries.begin(), entries.end()) {}
 
   /// Any other range, such as a map or a view, is copied here. The exception is a move-only, single-pass range that is
-  /// moved in, such as a `std::generator`. That is read like the function `next` below, so it must not block or throw,
-  /// and what it refers to must live until the call has ended.
+  /// moved in, such as a `std::generator`, and a view of one. That is read like the function `next` below, so it must
+  /// not block or throw, and what it refers to must live until the call has ended. A view of a container is always
+  /// copied.
   template <class Range>
   requires std::constructible_from<T, detail::ranges::Element<Range>> Source(Range&& range) {
     if constexpr (detail::ranges::is_read_later<Range>) {
@@ -69,6 +76,7 @@ class Source {
 
  private:
   friend class detail::ClientCore;
+  friend class detail::Loan;
 
   template <class Range>
   struct Reader {

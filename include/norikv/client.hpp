@@ -312,11 +312,11 @@ class Client {
   NORIKV_EXPORT void post(Task task);
   /// The same, but the task does not run if the scope has ended by then.
   NORIKV_EXPORT void post_scoped(ScopeRef scope, Task task);
-  /// Calls back after `duration`, by a timer on the client's loop. A negative time counts as zero. It keeps the loop
+  /// Calls back after `duration`, by a timer on the client's loop. It keeps the loop
   /// alive like an operation, but `drain` does not wait for it. Errors: `cancelled`, and `closed` as soon as the client
   /// begins to close.
-  NORIKV_EXPORT Operation sleep(Duration duration, ScopeOptions options, ReadyCallback callback);
-  NORIKV_EXPORT Operation sleep(Duration duration, ReadyCallback callback);
+  NORIKV_EXPORT Operation sleep(ClampedDuration duration, ScopeOptions options, ReadyCallback callback);
+  NORIKV_EXPORT Operation sleep(ClampedDuration duration, ReadyCallback callback);
   /// Whether this is the loop's thread. False before the loop's first turn.
   [[nodiscard]] NORIKV_EXPORT bool on_loop_thread() const noexcept;
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -11,9 +12,11 @@
 
 #include <norikv/admin.hpp>
 #include <norikv/client.hpp>
+#include <norikv/coro_awaitable.hpp>
+#include <norikv/coro_combinators.hpp>
 #include <norikv/coro_events.hpp>
 #include <norikv/coro_task.hpp>
-#include <norikv/detail/awaiter.hpp>
+#include <norikv/detail/loan.hpp>
 #include <norikv/vectors.hpp>
 
 /// Coroutine API: `Result<Written> written = co_await coro::put(client, "key", "value");`. Arguments, results and
@@ -25,7 +28,9 @@
 ///   `std::move` makes it compile.
 /// - The coroutine resumes on the loop's thread. If the client has closed, it resumes immediately with `closed`.
 /// - Destroying the coroutine while it waits cancels the operation, as `Operation::cancel` does. It has to be done on
-///   the loop's thread, or while the loop does not run.
+///   the loop's thread, or while the loop does not run. The operation's source, `progress` or update function is
+///   destroyed before the coroutine's variables, so it may refer to them.
+/// - `when_all` and `when_any` run several operations and tasks concurrently.
 /// - When the scope in an operation's options ends, the coroutine resumes with `cancelled`. To end a coroutine
 ///   with its object, keep its `Task` as a member. Catch exceptions inside such a task, because nobody awaits it.
 /// - Check every result. Clang warns if you drop that of a `co_await`, but g++ 16 does not.
@@ -37,35 +42,6 @@
 ///   after the coroutine has suspended, which is a data race if another thread resumes it. `Task` and `spawn` are safe
 ///   on every thread.
 namespace norikv::coro {
-
-/// An operation that has not started yet. `co_await` starts it and yields an `Outcome`.
-template <class Outcome, class Submit>
-class [[nodiscard]] Awaitable {
- public:
-  /// `submit(callback)` starts the operation and returns its handle. `keys`: the number of results of a `get_many`.
-  explicit Awaitable(Submit&& submit, std::size_t keys = 1) : submit_(std::move(submit)), keys_(keys) {}
-  Awaitable(Awaitable&& other) noexcept
-      : submit_(std::move(other.submit_)), keys_(other.keys_), awaited_(std::exchange(other.awaited_, true)) {}
-  Awaitable& operator=(Awaitable&&) = delete;
-  ~Awaitable() = default;
-  [[nodiscard]] auto operator co_await() && {
-    return detail::Awaiter<Outcome, Submit>{std::move(submit_), keys_, std::exchange(awaited_, true)};
-  }
-
- private:
-  Submit submit_;
-  std::size_t keys_;
-  bool awaited_ = false;
-};
-
-namespace detail {
-
-template <class Outcome, class Submit>
-[[nodiscard]] Awaitable<Outcome, Submit> operation(Submit submit, std::size_t keys = 1) {
-  return Awaitable<Outcome, Submit>{std::move(submit), keys};
-}
-
-}  // namespace detail
 
 /// Await it on the loop's thread, or while the loop does not run. Cancelled like `wait_ready`.
 [[nodiscard]] inline auto connect(uv_loop_s* loop, ClientOptions options, ConnectOptions how = {}) {
@@ -107,22 +83,26 @@ template <class Outcome, class Submit>
 }
 
 [[nodiscard]] inline auto put_many(Client& client, EntrySource entries, BulkOptions options = {}) {
-  return detail::operation<BulkResult>(
-      [&client, entries = std::move(entries), options = std::move(options)](auto callback) mutable {
-        return client.put_many(std::move(entries), std::move(options), std::move(callback));
-      });
+  std::array loans{norikv::detail::Loan::of(entries), norikv::detail::Loan::of(options)};
+  return detail::operation<BulkResult>([&client, entries = std::move(entries), options = std::move(options),
+                                        loans = std::move(loans)](auto callback) mutable {
+    return client.put_many(std::move(entries), std::move(options), std::move(callback));
+  });
 }
 
 [[nodiscard]] inline auto remove_many(Client& client, KeySource keys, BulkOptions options = {}) {
+  std::array loans{norikv::detail::Loan::of(keys), norikv::detail::Loan::of(options)};
   return detail::operation<BulkResult>(
-      [&client, keys = std::move(keys), options = std::move(options)](auto callback) mutable {
+      [&client, keys = std::move(keys), options = std::move(options), loans = std::move(loans)](auto callback) mutable {
         return client.remove_many(std::move(keys), std::move(options), std::move(callback));
       });
 }
 
 [[nodiscard]] inline auto update(Client& client, std::string_view key, UpdateOptions options, UpdateFunction function) {
+  auto loan = norikv::detail::Loan::of(function);
   return detail::operation<Result<Updated>>([&client, key = std::string{key}, options = std::move(options),
-                                             function = std::move(function)](auto callback) mutable {
+                                             function = std::move(function),
+                                             loan = std::move(loan)](auto callback) mutable {
     return client.update(key, std::move(options), std::move(function), std::move(callback));
   });
 }
@@ -152,7 +132,7 @@ template <class Outcome, class Submit>
 }
 
 /// See `Client::sleep`. A loop that waits with it must end at an error, because a closed client does not wait.
-[[nodiscard]] inline auto sleep(Client& client, Duration duration, ScopeOptions options = {}) {
+[[nodiscard]] inline auto sleep(Client& client, ClampedDuration duration, ScopeOptions options = {}) {
   return detail::operation<Result<void>>([&client, duration, options = std::move(options)](auto callback) mutable {
     return client.sleep(duration, std::move(options), std::move(callback));
   });

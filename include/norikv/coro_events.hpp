@@ -8,13 +8,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <exception>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <utility>
 
 #include <norikv/detail/kept.hpp>
+#include <norikv/detail/misuse.hpp>
 #include <norikv/observable.hpp>
 #include <norikv/watch.hpp>
 
@@ -77,7 +77,7 @@ class NextEvent {
   bool await_suspend(std::coroutine_handle<> coroutine) {
     const std::lock_guard lock{buffer_->mutex};
     if (buffer_->ended || !buffer_->events.empty()) return false;
-    if (buffer_->waiting) std::terminate();  // the first coroutine would never resume
+    if (buffer_->waiting) norikv::detail::terminate_for("two coroutines wait for the next event of one coro::Events");
     coroutine_ = coroutine;
     buffer_->waiting = coroutine;
     return true;

@@ -10,12 +10,16 @@
 #include <type_traits>
 #include <utility>
 
+#include <norikv/detail/misuse.hpp>
+
 namespace norikv::coro {
 
 template <class T = void>
 class Task;
 
 namespace detail {
+
+using norikv::detail::terminate_for;
 
 class Promise;
 
@@ -59,13 +63,13 @@ class Promise {
 #endif
 
   void start(std::coroutine_handle<> task) {
-    if (std::exchange(started_, true)) std::terminate();  // would resume it while it is still waiting
+    if (std::exchange(started_, true)) terminate_for("start() was called on a task that has already started");
     task.resume();
   }
   [[nodiscard]] bool ended() const noexcept { return awaiter_.load(std::memory_order_acquire) == this; }
   /// The task has one awaiter, which takes the result.
   void claim() noexcept {
-    if (std::exchange(awaited_, true)) std::terminate();
+    if (std::exchange(awaited_, true)) terminate_for("a task can be awaited, or its result taken, only once");
   }
   /// Returns false if the task has already completed, so that the awaiter does not suspend. `link` points to this
   /// promise until it is destroyed; an awaiter that is destroyed first must call `forget_awaiter`.
@@ -137,8 +141,8 @@ class PromiseOf<void> : public Promise {
 /// A coroutine with a result, for programs that have no such type of their own.
 ///
 /// A task starts when it is awaited: `T result = co_await work();`. Exceptions propagate to the awaiter. To run tasks
-/// concurrently, start them before awaiting them: `a.start(); b.start(); co_await std::move(a); ...`. Outside a
-/// coroutine, use `spawn`, or call `start` and keep the task alive.
+/// concurrently, use `when_all` or `when_any`. Outside a coroutine, use `spawn`, or call `start` and keep the task
+/// alive.
 ///
 /// A task that a lambda returns only refers to the lambda's captures, so the lambda must outlive it.
 ///
@@ -148,12 +152,14 @@ class PromiseOf<void> : public Promise {
 /// Destroying a task destroys its suspended coroutine and cancels the awaited operation; an awaited task that is stored
 /// elsewhere continues. A coroutine that awaits a client must be destroyed on that client's loop thread, or while the
 /// loop is not running.
+///
+/// Where a misuse terminates the process, a line on stderr names it.
 template <class T>
 class [[nodiscard]] Task {
  public:
   using promise_type = detail::PromiseOf<T>;
 
-  /// An empty task, which may only be assigned to or destroyed.
+  /// An empty task, like one that was moved from. To start or await it, or to take its result, terminates the process.
   Task() noexcept = default;
   Task(Task&& other) noexcept : coroutine_(std::exchange(other.coroutine_, {})) {}
   Task& operator=(Task&& other) noexcept {
@@ -165,23 +171,30 @@ class [[nodiscard]] Task {
 
   /// Runs the task until it first suspends. Terminates the process if the task was already started or awaited.
   /// An exception of the task is kept, not thrown from here.
-  void start() { coroutine_.promise().start(coroutine_); }
+  void start() { promise().start(coroutine_); }
   /// Whether it has ended. [any thread]
   [[nodiscard]] bool ended() const noexcept { return coroutine_ && coroutine_.promise().ended(); }
 
   /// Moves the result out, or rethrows the task's exception. Terminates the process unless the task has `ended`, and
   /// if it was awaited or its result was taken before. [any thread]
   [[nodiscard]] T take_result() {
-    if (!ended()) std::terminate();
-    coroutine_.promise().claim();
-    return coroutine_.promise().result();
+    if (!promise().ended()) detail::terminate_for("take_result() was called on a task that has not ended");
+    promise().claim();
+    return promise().result();
   }
 
   /// Awaiting a task twice terminates the process.
   auto operator co_await() && noexcept {
-    coroutine_.promise().claim();
+    promise().claim();
     return Awaiter{coroutine_};
   }
+  /// @cond
+  template <bool is_moved = false>
+  auto operator co_await() const& noexcept {
+    static_assert(is_moved, "a task can be awaited only once: write co_await std::move(task)");
+    return Awaiter{coroutine_};
+  }
+  /// @endcond
 
  private:
   struct Awaiter {
@@ -201,6 +214,10 @@ class [[nodiscard]] Task {
 
   friend promise_type;
   explicit Task(std::coroutine_handle<promise_type> coroutine) noexcept : coroutine_(coroutine) {}
+  [[nodiscard]] promise_type& promise() const noexcept {
+    if (!coroutine_) detail::terminate_for("a task was used that is empty, or was moved from");
+    return coroutine_.promise();
+  }
   void reset() noexcept {
     if (coroutine_) std::exchange(coroutine_, {}).destroy();
   }

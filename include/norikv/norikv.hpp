@@ -14,6 +14,7 @@
 #include <norikv/scope.hpp>
 #include <norikv/security.hpp>
 #include <norikv/stats.hpp>
+#include <norikv/subject.hpp>
 #include <norikv/subscription.hpp>
 #include <norikv/token_file.hpp>
 #include <norikv/types.hpp>

@@ -108,7 +108,8 @@ class Observable {
   /// The waiting event is copied like a key of `distinct_until_changed`. If the observable ends, it is delivered at
   /// once, before `on_end`. Unsubscribing, and the end of a scope, discard it. The timer runs on the loop of the client
   /// or subject. It keeps a subject's loop alive, but a client's only if the subscription does (see `Client::ref`).
-  [[nodiscard]] Observable debounce(Duration quiet, std::optional<Duration> max_wait = std::nullopt) const {
+  [[nodiscard]] Observable debounce(ClampedDuration quiet,
+                                    std::optional<ClampedDuration> max_wait = std::nullopt) const {
     constexpr bool fits = std::is_copy_constructible_v<Event>;
     static_assert(fits, "debounce needs events that can be copied");
     if constexpr (fits) {

@@ -360,7 +360,7 @@ struct ConnectOptions {
 struct CloseOptions {
   /// Time that pending operations get to finish. Unset = `ClientOptions::timeout`; 0 = they fail with `closed`
   /// immediately. It does not limit the wait for shards that the server is opening for this client.
-  std::optional<Duration> grace{};
+  std::optional<ClampedDuration> grace{};
 };
 
 namespace detail {

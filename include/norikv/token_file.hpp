@@ -11,8 +11,8 @@ namespace norikv {
 
 /// Options of `token_from_file`.
 struct TokenFileOptions {
-  Duration wait = std::chrono::seconds{5};  ///< How long to wait for the writer of a pipe.
-  std::string name = "the token file";      ///< Begins each error message. The path is not part of any.
+  ClampedDuration wait = std::chrono::seconds{5};  ///< How long to wait for the writer of a pipe.
+  std::string name = "the token file";             ///< Begins each error message. The path is not part of any.
 };
 
 /// A source for `TokenOptions::source`. The token is the first line of the file that is not blank. [any thread]

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 
 #include <norikv/detail/printable.hpp>
@@ -21,6 +22,26 @@ using TimePoint = std::chrono::steady_clock::time_point;
 /// The longest duration an option accepts: ten years. Longer ones are refused, so that adding one to "now" can't
 /// overflow. As an exception, timeouts, TTLs and backoff caps accept `Duration::max()`, meaning no limit.
 inline constexpr Duration max_duration = std::chrono::hours{24 * 3650};
+
+/// A time to wait, for the arguments that refuse no value. A negative time becomes zero, and one beyond `max_duration`
+/// becomes that. It converts from the same types as `Duration`, where a value such as `seconds::max()` would overflow.
+class ClampedDuration : public Duration {
+ public:
+  constexpr ClampedDuration() noexcept : Duration{0} {}
+
+  template <class Rep, class Period>
+  requires std::is_convertible_v<std::chrono::duration<Rep, Period>, Duration>
+  constexpr ClampedDuration(std::chrono::duration<Rep, Period> time) noexcept  // NOLINT(google-explicit-constructor)
+      : Duration{clamp(time)} {}
+
+ private:
+  template <class Time>
+  [[nodiscard]] static constexpr Duration clamp(Time time) noexcept {
+    const std::chrono::duration<double> seconds = time;  // A comparison of integers would overflow too.
+    if (seconds.count() < 0) return Duration{0};
+    return seconds < max_duration ? Duration{time} : max_duration;
+  }
+};
 
 /// The largest key and value the server accepts, in bytes. Larger ones are refused before anything is sent. By default,
 /// so are entries that the server can't read back after a restart (`LimitOptions::entry_bytes`).

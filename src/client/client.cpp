@@ -176,12 +176,12 @@ void Client::when_room(std::size_t operations, ReadyCallback callback) {
   when_room(operations, {}, std::move(callback));
 }
 
-Operation Client::sleep(Duration duration, ScopeOptions options, ReadyCallback callback) {
+Operation Client::sleep(ClampedDuration duration, ScopeOptions options, ReadyCallback callback) {
   if (impl_ == nullptr) return fail_closed(callback), Operation{};
   return {impl_->core, impl_->core->sleep(duration, std::move(options.scope), std::move(callback))};
 }
 
-Operation Client::sleep(Duration duration, ReadyCallback callback) { return sleep(duration, {}, std::move(callback)); }
+Operation Client::sleep(ClampedDuration duration, ReadyCallback callback) { return sleep(duration, {}, std::move(callback)); }
 
 Stats Client::stats() const { return impl_ == nullptr ? Stats{} : impl_->core->stats(); }
 

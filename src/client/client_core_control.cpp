@@ -23,10 +23,10 @@ void ClientCore::wait_ready(ReadyOptions options, ReadyCallback callback) {
   });
 }
 
-std::uint64_t ClientCore::sleep(Duration duration, ScopeRef scope, ReadyCallback callback) {
+std::uint64_t ClientCore::sleep(ClampedDuration duration, ScopeRef scope, ReadyCallback callback) {
   ScopeMember* const member = tie_to(scope, callback);
   const std::uint64_t id = next_operation_.fetch_add(1, std::memory_order_relaxed);
-  const TimePoint until = now() + std::clamp(duration, Duration{0}, max_duration);
+  const TimePoint until = now() + duration;
   enter([this, id, member, until, callback = std::move(callback)](Context context) mutable {
     if (context == Context::after_close) return fail(callback, closed_error());
     session_.sleep(core::OpId{id}, until, std::move(callback));
@@ -95,7 +95,7 @@ Result<void> ClientCore::set_nodes(std::vector<std::string> nodes) {
 }
 
 void ClientCore::close(CloseOptions options, Task callback) {
-  const Duration period = std::clamp(options.grace.value_or(options_.timeout), Duration{0}, max_duration);
+  const Duration period = options.grace.value_or(options_.timeout);
   enter([this, period, callback = std::move(callback)](Context context) mutable {
     if (context == Context::after_close) return run_after_close(callback);
     shutdown_.add_callback(std::move(callback));

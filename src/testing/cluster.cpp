@@ -228,11 +228,11 @@ Fault Cluster::Impl::inject(const std::shared_ptr<Impl>& self, const char* metho
       self, [id](Impl& impl) { impl.faults.remove(id); }, std::move(hits));
 }
 
-Fault Cluster::delay(Duration time, Requests requests) {
+Fault Cluster::delay(ClampedDuration time, Requests requests) {
   return Impl::inject(impl_, "delay", std::move(requests), DelayRequest{time});
 }
 
-Fault Cluster::read_slowly(Duration pause, Requests requests) {
+Fault Cluster::read_slowly(ClampedDuration pause, Requests requests) {
   return Impl::inject(impl_, "read_slowly", std::move(requests), ReadLate{pause});
 }
 

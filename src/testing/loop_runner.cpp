@@ -79,7 +79,7 @@ LoopRunner::~LoopRunner() {
 
 uv_loop_s* LoopRunner::loop() noexcept { return &state_->loop; }
 
-bool LoopRunner::run_until(UniqueFunction<bool()> condition, Duration limit) {
+bool LoopRunner::run_until(UniqueFunction<bool()> condition, ClampedDuration limit) {
   const TimePoint end = TimePoint::clock::now() + limit;
   state_->start_timer(Duration{0}, idle_check);
   bool met = condition();
@@ -91,7 +91,7 @@ bool LoopRunner::run_until(UniqueFunction<bool()> condition, Duration limit) {
   return met;
 }
 
-void LoopRunner::run_for(Duration time) {
+void LoopRunner::run_for(ClampedDuration time) {
   const TimePoint end = TimePoint::clock::now() + time;
   for (TimePoint at = TimePoint::clock::now(); at < end; at = TimePoint::clock::now()) {
     state_->start_timer(end - at, 0);
@@ -100,7 +100,7 @@ void LoopRunner::run_for(Duration time) {
   uv_timer_stop(&state_->timer);
 }
 
-bool LoopRunner::run_until_idle(Duration limit) {
+bool LoopRunner::run_until_idle(ClampedDuration limit) {
   const TimePoint end = TimePoint::clock::now() + limit;
   auto* const timer = reinterpret_cast<uv_handle_t*>(&state_->timer);
   uv_unref(timer);

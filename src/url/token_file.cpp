@@ -1,6 +1,5 @@
 #include <norikv/token_file.hpp>
 
-#include <algorithm>
 #include <array>
 #include <atomic>
 #include <memory>
@@ -47,8 +46,8 @@ class TokenFile {
     return tl::make_unexpected(client::invalid("can't read the file: " + platform::error_text(error)));
   }
 
-  [[nodiscard]] Result<std::string> read_line(Duration wait) const {
-    const TimePoint end = TimePoint::clock::now() + std::clamp<Duration>(wait, Duration{0}, max_duration);
+  [[nodiscard]] Result<std::string> read_line(ClampedDuration wait) const {
+    const TimePoint end = TimePoint::clock::now() + wait;
     std::string text;
     std::array<char, 4096> chunk{};
     while (!has_line(text) && text.size() < max_bytes) {

@@ -213,7 +213,6 @@ class Headers(unittest.TestCase):
             #define slots
             #define emit
             #include <norikv/norikv.hpp>
-            #include <norikv/subject.hpp>
             using namespace norikv;
             Observable<bool> chain(const Observable<KeyEvent>& source) {
               return source.filter(&KeyEvent::has_new_state).distinct_until_changed(&KeyEvent::key).debounce({}, {})
@@ -281,6 +280,41 @@ class Headers(unittest.TestCase):
             if shutil.which(compiler):
                 errors = re.findall(r"error: .*", compile_alone(compiler, source).stderr)
                 self.assertEqual(["nodiscard" in error for error in errors], [True] * count, errors)
+
+    def test_missing_move(self) -> None:
+        """a task or an operation that is awaited or combined without std::move gives one error, which asks for it"""
+        wrong = ["co_await task", "co_await constant", "(void)co_await operation", "co_await coro::when_all(c, task)",
+                 "(void)co_await coro::when_any(c, coro::drain(c), operation)", "co_await coro::when_all(c, tasks)",
+                 "(void)co_await coro::when_any(c, std::span{tasks})"]
+        source = """#include <norikv/coro.hpp>
+            using namespace norikv;
+            coro::Task<> f(Client& c, coro::Task<> task, const coro::Task<int>& constant, std::vector<coro::Task<>> tasks) {
+              auto operation = coro::get(c, "key");
+            """ + "".join(f"{line};\n" for line in wrong) + "}"
+        for compiler in filter(shutil.which, ("c++", "clang++-22")):
+            errors = re.findall(r"error: .*", compile_alone(compiler, source, "-Wno-error").stderr)
+            self.assertEqual(["std::move" in error for error in errors], [True] * len(wrong), errors)
+
+    def test_combinators(self) -> None:
+        """when_all and when_any compile without exceptions"""
+        source = """#include <norikv/coro.hpp>
+            using namespace norikv;
+            coro::Task<> f(Client& c, std::vector<coro::Task<>> some, std::vector<coro::Task<int>> others) {
+              co_await coro::when_all(c, std::move(some));
+              (void)co_await coro::when_all(c, coro::when_any(c, coro::get(c, "key"), f(c, {}, {})), coro::when_any(c, std::move(others)));
+            }"""
+        for compiler in filter(shutil.which, ("c++", "clang++-22")):
+            self.assertEqual(compile_alone(compiler, source).stderr, "")
+
+    def test_texts_in_extra_braces(self) -> None:
+        """two texts in braces are not taken for the ends of one key or value, and the error says what to do"""
+        # Each has other types, because a compiler reports an instantiation only once.
+        wrong = ['c.remove_many({{"left", "right"}}, {});', 'c.get_many({{"left", "right"}}, {});',
+                 'c.get_many({"first", {words[1], words[2]}}, {});', 'c.put_many({{{words[1], "1"}, {words[2], "2"}}}, {});']
+        source = "#include <norikv/client.hpp>\nvoid calls(norikv::Client& c, char** words) {\n" + "\n".join(wrong) + "}"
+        for compiler in filter(shutil.which, ("c++", "clang++-22")):
+            errors = re.findall(r"error: .*", compile_alone(compiler, source, "-Wno-error").stderr)
+            self.assertEqual(["remove a pair of braces" in error for error in errors], [True] * len(wrong), errors)
 
     def test_coroutine_as_callback(self) -> None:
         """a lambda that returns a Task is refused as a callback, because nobody would start it"""

@@ -5,7 +5,6 @@
 #include <memory>
 #include <string>
 #include <thread>
-#include <type_traits>
 #include <vector>
 
 #include "client/guest.hpp"
@@ -55,11 +54,6 @@ struct Plain {
     void return_void() {}
     void unhandled_exception() { std::terminate(); }
   };
-};
-
-template <class A>
-concept Awaited = requires(A&& a) {
-  std::forward<A>(a).operator co_await();
 };
 
 }  // namespace
@@ -135,14 +129,6 @@ TEST_CASE("A coroutine type of the program's own can await") {
   CHECK(result.empty());
   REQUIRE(guest.loop().run_until([&] { return !result.empty(); }));
   CHECK(result == "ok");
-}
-
-TEST_CASE("An operation can only be awaited as an rvalue, so not twice") {
-  using Operation = decltype(coro::get(std::declval<Client&>(), "key"));
-  STATIC_REQUIRE(Awaited<Operation>);
-  STATIC_REQUIRE_FALSE(Awaited<Operation&>);
-  STATIC_REQUIRE(Awaited<coro::Task<>>);
-  STATIC_REQUIRE_FALSE(Awaited<coro::Task<>&>);
 }
 
 TEST_CASE("An operation that is awaited again is refused, and nothing is sent") {

@@ -165,6 +165,17 @@ TEST_CASE("debounce delivers the last event of each burst, and not before the qu
   CHECK(settled.events == delivered);
 }
 
+TEST_CASE("debounce takes the longest time of a unit for no limit") {
+  NumberSource source;
+  Recorder<int> quiet{source.all.debounce(std::chrono::seconds::max())};
+  Recorder<int> unlimited{source.all.debounce(1h, std::chrono::hours::max())};
+  Recorder<int> prompt{source.all.debounce(1ms)};
+  source.feed({1});
+  REQUIRE(source.loop.run_until([&] { return !prompt.events.empty(); }));
+  CHECK(quiet.events.empty());
+  CHECK(unlimited.events.empty());
+}
+
 TEST_CASE("Events that never stop can't postpone debounce beyond its longest wait") {
   NumberSource source;
   Recorder<int> limited{source.all.debounce(1h, 20ms)}, unlimited{source.all.debounce(1h)};

@@ -1,4 +1,5 @@
 #include <chrono>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <vector>
@@ -49,6 +50,20 @@ TEST_CASE("A sleep ends with its handle, its scope or its coroutine, and does no
   operation.cancel();
   REQUIRE(guest.loop().run_until_idle());
   CHECK(endings == Endings{"cancelled", "cancelled"});
+}
+
+TEMPLATE_TEST_CASE("A sleep for the longest time of a unit lasts until the close", "", Duration,
+                   std::chrono::milliseconds, std::chrono::seconds, std::chrono::hours,
+                   std::chrono::duration<std::uint64_t>) {
+  const Cluster cluster = start();
+  Guest guest{cluster};
+  Endings endings;
+  coro::spawn(
+      [&]() -> coro::Task<> { endings.push_back(ended(co_await coro::sleep(guest.client(), TestType::max()))); });
+  coro::spawn(sleep_for(guest.client(), 1ms, endings));
+  REQUIRE(guest.loop().run_until([&] { return !endings.empty(); }));
+  REQUIRE(guest.close());
+  CHECK(endings == Endings{"ok", "closed"});
 }
 
 TEST_CASE("A sleep fails when the client closes, without using up the grace period") {

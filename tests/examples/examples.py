@@ -151,8 +151,8 @@ class Examples(unittest.TestCase):
         self.assertIn("URL: node 1: the port is not a number", err)
 
     def test_coroutines(self):
-        """coroutines stores and reads a value, and the loop ends"""
-        self.check("coroutines", "user:alice = hello")
+        """coroutines stores and reads a value, tells a timeout from a close, and the loop ends"""
+        self.check("coroutines", "user:alice = hello", "user: .*hello.*, plan: none", "no account: the time is up", "no account: closed")
 
     def test_futures(self):
         """futures stores from four threads and reads everything back"""

@@ -3,11 +3,15 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <coroutine>
+#include <stdexcept>
 #include <thread>
 
 #include <uv.h>
 
+#include "client/gate.hpp"
 #include "support/catch.hpp"
+#include "support/last_words.hpp"
 #include "support/lateness.hpp"
 
 namespace norikv::loop_runner_test {
@@ -40,6 +44,40 @@ TEST_CASE("LoopRunner: a condition that is never met ends at the limit") {
   CHECK_FALSE(runner.run_until([] { return false; }, 30ms));
   CHECK(Clock::now() - start >= 30ms);
   CHECK(Clock::now() - start < 1s + 10 * lateness.worst());
+}
+
+TEST_CASE("LoopRunner: the longest time of a unit is no limit") {
+  LoopRunner runner;
+  int checks = 0;
+  CHECK(runner.run_until([&] { return ++checks == 3; }, Duration::max()));
+  CHECK(runner.run_until([&] { return ++checks == 6; }, std::chrono::seconds::max()));
+}
+
+TEST_CASE("LoopRunner: a task runs to its end, and gives its result or its exception") {
+  LoopRunner runner;
+  test::Gate gate;
+  uv_timer_t timer;
+  uv_timer_init(runner.loop(), &timer);
+  timer.data = &gate;
+  const auto wait = [&](bool throws) -> coro::Task<> {
+    const auto open = [](uv_timer_t* self) { static_cast<test::Gate*>(self->data)->open(); };
+    uv_timer_start(&timer, open, 1, 0);
+    co_await gate.wait();
+    if (throws) throw std::runtime_error("thrown");
+  };
+  const auto number = [&]() -> coro::Task<int> {
+    co_await wait(false);
+    co_return 7;
+  };
+  CHECK(runner.run(number()) == 7);
+  CHECK_THROWS_WITH(runner.run(wait(true)), "thrown");
+  uv_close(reinterpret_cast<uv_handle_t*>(&timer), nullptr);
+  CHECK(runner.close().empty());
+}
+
+TEST_CASE("LoopRunner: a task that does not end within the limit ends the process") {
+  CHECK(test::last_words([] { LoopRunner{}.run(std::suspend_always{}, 1ms); }) ==
+        "norikv: the task of LoopRunner::run has not ended within its time limit\n");
 }
 
 TEST_CASE("LoopRunner: what is on the loop runs") {

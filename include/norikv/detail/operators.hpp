@@ -94,15 +94,13 @@ class HasNewKey {
 /// Decides when a burst of events is over. Pure.
 class Burst {
  public:
-  Burst(Duration quiet, Duration longest) : quiet_(usable(quiet)), longest_(usable(longest)) {}
+  Burst(ClampedDuration quiet, ClampedDuration longest) : quiet_(quiet), longest_(longest) {}
 
   void begin(TimePoint now) { first_ = last_ = now; }
   void prolong(TimePoint now) { last_ = now; }
   [[nodiscard]] TimePoint end() const { return (std::min)(last_ + quiet_, first_ + longest_); }
 
  private:
-  static Duration usable(Duration time) { return std::clamp(time, Duration{0}, max_duration); }
-
   Duration quiet_, longest_;
   TimePoint first_{}, last_{};
 };

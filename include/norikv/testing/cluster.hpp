@@ -185,10 +185,10 @@ class Cluster {
   // and among faults that determine the reply the oldest matching one wins, so faults with `times` apply in sequence.
 
   /// Delays the processing of each matching request. Later requests are not blocked by it.
-  [[nodiscard]] NORIKV_EXPORT Fault delay(Duration time, Requests requests = {});
+  [[nodiscard]] NORIKV_EXPORT Fault delay(ClampedDuration time, Requests requests = {});
   /// The node reads a request's body `pause` after its headers; until then, data beyond the flow-control window (64
   /// KiB) stays in the client. `Requests::key` must be unset, because the key is in the body.
-  [[nodiscard]] NORIKV_EXPORT Fault read_slowly(Duration pause, Requests requests = {});
+  [[nodiscard]] NORIKV_EXPORT Fault read_slowly(ClampedDuration pause, Requests requests = {});
   /// Resets the connection instead of replying, which also fails all other requests in flight on it.
   [[nodiscard]] NORIKV_EXPORT Fault drop_connection(Moment moment, Requests requests = {});
   /// Sends `reply` instead of the normal reply. See `replies` for common ones.

@@ -76,7 +76,7 @@ class Proxy {
   /// address. Error: `invalid_argument`, as in `start`.
   [[nodiscard]] NORIKV_EXPORT Result<void> redirect(std::string_view server, Ending ending = Ending::rst);
   /// Adds latency in both directions. Several delays add up.
-  [[nodiscard]] NORIKV_EXPORT Fault delay(Duration time);
+  [[nodiscard]] NORIKV_EXPORT Fault delay(ClampedDuration time);
   /// Limits the bandwidth per connection and direction. The lowest active limit applies; 0 blocks all traffic.
   [[nodiscard]] NORIKV_EXPORT Fault throttle(std::uint64_t bytes_per_second);
   /// Accepts connections but forwards nothing. Held data is forwarded when the fault heals.

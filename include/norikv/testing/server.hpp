@@ -19,10 +19,10 @@ struct ServerConfig {
   /// NoriKV 0.1.0 reserves 256 MiB of disk space for each shard that is used.
   std::uint32_t total_shards = 4;
   /// How long `start` and `restart` wait for the server.
-  Duration start_timeout = std::chrono::seconds{60};
+  ClampedDuration start_timeout = std::chrono::seconds{60};
   /// How long `stop` waits before it kills the server. NoriKV 0.1.0 stops its shards one after the other, and may wait
   /// 10 s for each: raise this with more than 4 shards.
-  Duration stop_timeout = std::chrono::seconds{60};
+  ClampedDuration stop_timeout = std::chrono::seconds{60};
 };
 
 /// One node of the real NoriKV server for a test: a child process on free ports of 127.0.0.1, with its data in a new

@@ -107,7 +107,7 @@ Result<void> Proxy::redirect(std::string_view server, Ending ending) {
   });
 }
 
-Fault Proxy::delay(Duration time) {
+Fault Proxy::delay(ClampedDuration time) {
   return Impl::fault(
       impl_, {}, [&](Relay& relay) { relay.add_delay(time); }, [time](Relay& relay) { relay.remove_delay(time); });
 }

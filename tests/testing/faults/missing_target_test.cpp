@@ -1,47 +1,19 @@
 // A fault on a node or shard that does not exist must fail the user's test.
-#include <sys/resource.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <array>
-#include <csignal>
 #include <functional>
 #include <string>
 #include <tuple>
 #include <vector>
 
 #include "support/catch.hpp"
+#include "support/last_words.hpp"
 #include "testing/cluster_stub.hpp"
 
 namespace norikv::missing_target_test {
 
 using namespace cluster_tests;
+using test::last_words;
 
 namespace {
-
-/// Makes the call in a child process. Returns what it has printed if it aborts, and otherwise "no abort".
-std::string last_words(const std::function<void()>& call) {
-  std::array<int, 2> ends{};
-  REQUIRE(pipe(ends.data()) == 0);
-  const pid_t child = fork();
-  REQUIRE(child >= 0);
-  if (child == 0) {
-    const rlimit no_core_file{0, 0};
-    setrlimit(RLIMIT_CORE, &no_core_file);
-    std::ignore = std::signal(SIGABRT, SIG_DFL);  // Catch2 would report the signal
-    dup2(ends[1], STDERR_FILENO);
-    alarm(10);  // A call that goes on may wait for the cluster's threads, which the child lacks.
-    call();
-    _exit(0);
-  }
-  close(ends[1]);
-  std::string printed;
-  for (char letter = 0; read(ends[0], &letter, 1) == 1;) printed += letter;
-  close(ends[0]);
-  int status = 0;
-  REQUIRE(waitpid(child, &status, 0) == child);
-  return WIFSIGNALED(status) && WTERMSIG(status) == SIGABRT ? printed : "no abort";
-}
 
 struct Call {
   std::string method;
