@@ -5,6 +5,7 @@ norikv_testing_user_dep = testing_enabled ? dependency('norikv-testing') : depen
 example_programs = {
   'hello': [norikv_user_dep],
   'quickstart': [norikv_user_dep],
+  'feature_flags': [norikv_user_dep],
   'coroutines': [norikv_user_dep, norikv_testing_user_dep],
   'futures': [norikv_user_dep, norikv_testing_user_dep, threads_dep],
   'blocking': [norikv_user_dep, norikv_testing_user_dep, threads_dep],
@@ -44,7 +45,7 @@ example_options = target_options + ['optimization=0']
 examples = {}
 foreach name, needed : example_programs
   # All others start a cluster of norikv-testing.
-  if testing_enabled or name in ['hello', 'quickstart']
+  if testing_enabled or name in ['hello', 'quickstart', 'feature_flags']
     examples += {name: executable('example_' + name, name + '.cpp', dependencies: needed, override_options: example_options)}
   endif
 endforeach

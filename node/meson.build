@@ -27,8 +27,9 @@ endif
 
 if node_enabled
   node_addon = shared_module('norikv_node',
-    files('addon/client.cpp', 'addon/client_bulk.cpp', 'addon/client_stats.cpp', 'addon/client_vectors.cpp',
-          'addon/environment.cpp', 'addon/exit_wait.cpp', 'addon/module.cpp', 'addon/options.cpp', 'addon/values.cpp'),
+    files('addon/client.cpp', 'addon/client_bulk.cpp', 'addon/client_states.cpp', 'addon/client_stats.cpp',
+          'addon/client_vectors.cpp', 'addon/environment.cpp', 'addon/exit_wait.cpp',
+          'addon/module.cpp', 'addon/options.cpp', 'addon/values.cpp'),
     name_prefix: '', name_suffix: 'node', build_by_default: false,
     cpp_args: ['-DNAPI_VERSION=8', '-isystem', node_include, subproject_args], gnu_symbol_visibility: 'hidden',
     link_with: norikv_library, build_rpath: node_rpath, include_directories: public_include, dependencies: node_exe_dep,

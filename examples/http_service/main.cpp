@@ -52,7 +52,8 @@ int main(int argc, char** argv) {
     return 1;
   }
 
-  http::Server server{loop, [&](const http::Request& request) { return service::handle(*client, request); }};
+  service::State state{*client};
+  http::Server server{loop, [&](const http::Request& request) { return service::handle(state, request); }};
   const auto close_client = [&] { client->close(); };
   const int port = server.listen("127.0.0.1", *wanted_port);
   if (port < 0) {

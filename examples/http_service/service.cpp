@@ -89,11 +89,8 @@ coro::Task<Response> copy(Client& client, const Request& request, std::string_vi
   co_return co_await put(client, request, key, source.body);
 }
 
-Response readiness(const Client& client) {
-  const auto cluster = client.cluster();
-  for (const norikv::NodeView& node : cluster->nodes) {
-    if (node.health == norikv::NodeHealth::up) return plain(200, "ready\n");
-  }
+Response readiness(const State& state) {
+  if (state.availability == norikv::Availability::available) return plain(200, "ready\n");
   return plain(503, "no node is up\n");
 }
 
@@ -110,7 +107,12 @@ Response member_events(const Client& client, const Request& request) {
 
 }  // namespace
 
-coro::Task<Response> handle(Client& client, const Request& request) {
+State::State(Client& its_client) : client(its_client) {
+  subscription = client.availability().subscribe([this](const auto& event) { availability = event.state; });
+}
+
+coro::Task<Response> handle(State& state, const Request& request) {
+  Client& client = state.client;
   constexpr std::string_view keys = "/keys/";
   const std::string_view path = request.path;
   const bool is_read = request.method == "GET" || request.method == "HEAD";  // the server omits the body for HEAD
@@ -126,7 +128,7 @@ coro::Task<Response> handle(Client& client, const Request& request) {
   }
   if (path != "/ready" && path != "/members") co_return plain(404, "no such path\n");
   if (!is_read) co_return wrong_method("GET, HEAD");
-  if (path == "/ready") co_return readiness(client);
+  if (path == "/ready") co_return readiness(state);
   co_return member_events(client, request);
 }
 

@@ -22,10 +22,11 @@ struct World {
   Cluster cluster = Cluster::start({.profile = Profile::replicated}).value();
   LoopRunner runner;
   norikv::Client client = norikv::Client::from_url(runner.loop(), cluster.url()).value();
+  service::State state{client};
 
   http::Response answer(http::Request request, norikv::Duration time = 5s) {
     request.deadline = http::Clock::now() + time;
-    auto task = service::handle(client, request);
+    auto task = service::handle(state, request);
     task.start();
     check(runner.run_until([&] { return task.ended(); }), "the handler ends");
     return task.take_result();

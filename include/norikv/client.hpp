@@ -185,9 +185,9 @@ class Client {
 
   /// Read-modify-write: reads `key`, calls `function` to decide whether to keep or replace the value, and writes on
   /// condition that the key is unchanged. On a conflict it starts over, while its timeout leaves time for another
-  /// round. One timeout covers all rounds. This client's writes to one key are serialised. After an attempt with an unknown
-  /// outcome the update fails with `maybe_applied`, to avoid applying `function` to its own result.
-  /// Several clients may write one key, but NoriKV 0.1.0 does not compare and write atomically. What remains of that:
+  /// round. One timeout covers all rounds. This client's writes to one key are serialised. After an attempt with an
+  /// unknown outcome the update fails with `maybe_applied`, to avoid applying `function` to its own result. Several
+  /// clients may write one key, but NoriKV 0.1.0 does not compare and write atomically. What remains of that:
   /// - If a commit falls between the comparison and the write, the write would replace an entry that `function` has
   ///   not seen. The update then runs `function` on that entry, and corrects its write within the same commit. If that
   ///   is too late or fails, or `function` keeps the entry, the update fails with `precondition_failed`,

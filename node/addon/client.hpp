@@ -62,6 +62,9 @@ class NativeClient {
   napi_value record_latency(const Arguments& arguments);
   napi_value subscribe(const Arguments& arguments);
   napi_value watch_key(const Arguments& arguments);
+  napi_value watch_many(const Arguments& arguments);
+  napi_value member_list(const Arguments& arguments);
+  napi_value availability(const Arguments& arguments);
   napi_value unsubscribe(const Arguments& arguments);
   napi_value hold(const Arguments& arguments);
   napi_value close(const Arguments& arguments);
@@ -72,6 +75,8 @@ class NativeClient {
   [[nodiscard]] napi_value start(napi_value call_id, Convert convert, const Submit& submit);
   template <class Event>
   [[nodiscard]] Subscription forward(const Observable<Event>& events, const Arguments& arguments);
+  template <class Event>
+  napi_value forward_states(const Observable<Event>& states, const Arguments& arguments);
 
   void around_callbacks(const std::function<void()>& run);
   void close(CloseOptions options, Task callback);

@@ -274,6 +274,14 @@ napi_value to_js(napi_env env, const MemberEvent& event) {
       .value();
 }
 
+napi_value to_js(napi_env env, const MemberListEvent& event) {
+  return list(env, event.members, [env](const MemberView& member) { return member_object(env, member).value(); });
+}
+
+napi_value to_js(napi_env env, const AvailabilityEvent& event) {
+  return Object{env}.set("state", to_string(event.state)).set("reason", event.reason).value();
+}
+
 napi_value to_js(napi_env env, const ConnectionEvent& event) {
   return Object{env}.set("node", event.node).set("state", to_string(event.state)).set("detail", event.detail).value();
 }

@@ -82,6 +82,8 @@ template <class Enum>
 [[nodiscard]] napi_value to_js(napi_env env, const Stats& stats, const LatencyHistogram& queue_time);
 [[nodiscard]] napi_value to_js(napi_env env, const TopologyEvent& event);
 [[nodiscard]] napi_value to_js(napi_env env, const MemberEvent& event);
+[[nodiscard]] napi_value to_js(napi_env env, const MemberListEvent& event);
+[[nodiscard]] napi_value to_js(napi_env env, const AvailabilityEvent& event);
 [[nodiscard]] napi_value to_js(napi_env env, const ConnectionEvent& event);
 [[nodiscard]] napi_value to_js(napi_env env, const WarningEvent& event);
 /// Throws a `NativeError` in JavaScript, and returns null.

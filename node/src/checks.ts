@@ -5,8 +5,9 @@ import { copy, isDetached } from './buffers';
 import { isDuration, milliseconds } from './durations';
 import { invalid, NorikvError, unsent } from './errors';
 import type {
-  Backoff, Bytes, ClientOptions, GetOptions, IndexOptions, PutManyOptions, PutOptions, ReadOptions, RemoveManyOptions,
-  RemoveOptions, RetryOptions, SearchOptions, TlsOptions, TtlOptions, UpdateOptions, WatchKeyOptions, WriteOptions,
+  Backoff, Bytes, ClientOptions, GetOptions, IndexOptions, MemberListOptions, PutManyOptions, PutOptions, ReadOptions,
+  RemoveManyOptions, RemoveOptions, RetryOptions, SearchOptions, TlsOptions, TtlOptions, UpdateOptions, WatchKeyOptions,
+  WriteOptions,
 } from './options';
 import type { ServeOptions, ServerOptions } from './testing_options';
 
@@ -112,7 +113,10 @@ const rulesOf = {
   ready: { timeout: time, signal, allNodes: flag },
   watch: { signal },
   watchKey: { signal, interval: time, encoding } satisfies Rules<WatchKeyOptions>,
+  watchMany: { signal, interval: time, encoding } satisfies Rules<WatchKeyOptions>,
   members: { signal },
+  memberList: { signal, debounce: timeOrZero, maxWait: timeOrZero } satisfies Rules<MemberListOptions>,
+  availability: { signal },
   close: { grace: timeOrZero },
   'vectors.createIndex': {
     ...write,

@@ -7,19 +7,20 @@ import { Calls } from './calls';
 import {
   checkCondition, checkIterable, checkNoCallback, checkOptions, checkTtl, copyKey, copySingleKey, isBytes,
 } from './checks';
-import type { ClientEvents, ClusterState, MemberEvent, Stats, TopologyEvent } from './cluster';
+import type { AvailabilityEvent, ClientEvents, ClusterState, Member, MemberEvent, Stats, TopologyEvent } from './cluster';
 import { Codec, type WithEncoding } from './codec';
 import { findTotalShards } from './connect';
 import { milliseconds } from './durations';
 import { endingAtOnce, type Loop } from './ending';
 import type { BulkResult } from './errors';
 import { Events, hasUserListener } from './events';
+import { type KeyNames, type KeySetEvent, listsOf, watchMany } from './key_set';
 import { type KeyEvent, watchKey } from './key_watch';
 import { withVersion } from './native';
 import type {
   BufferOptions, Bytes, ClientOptions, CloseOptions, DefaultEncoding, Entry, GetOptions, InputOf, JsonOf,
-  JsonOptions, KeyList, PutManyOptions, PutOptions, RawOptions, ReadyOptions, RemoveManyOptions, RemoveOptions, Source,
-  TextOptions, UpdateOptions, UrlClientOptions, ValueOf, Version, WatchKeyOptions, WatchOptions,
+  JsonOptions, KeyList, MemberListOptions, PutManyOptions, PutOptions, RawOptions, ReadyOptions, RemoveManyOptions,
+  RemoveOptions, Source, TextOptions, UpdateOptions, UrlClientOptions, ValueOf, Version, WatchKeyOptions, WatchOptions,
 } from './options';
 import { get, getMany } from './reads';
 import { Converted, connectArguments, constructorOptions } from './settings';
@@ -172,8 +173,9 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
 
   /**
    * Reads the key, calls `change` for the new value, and writes it if the key has not changed meanwhile; otherwise
-   * starts again. If `change` returns undefined, nothing is written. Resolves to the resulting entry, or null if the
-   * key is missing. It fails instead of writing if the encoding can't decode the old value without loss.
+   * starts again, while its timeout leaves time for that. If `change` returns undefined, nothing is written. Resolves to
+   * the resulting entry, or null if the key is missing. It fails instead of writing if the encoding can't decode the old
+   * value without loss.
    *
    * With NoriKV 0.1.0 an update can be applied twice after a pause of the server. And two updates that store identical
    * bytes within about 5 ms, as plain counters can, both succeed, and one is lost. Let each value name its writer.
@@ -245,6 +247,47 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
     return endingAtOnce((ended) => watchKey(this.#events, this.#codec, ownKey, options, ended));
   }
 
+  /**
+   * Yields the state of all these keys once they have been read, and then after each change, until the client closes. A
+   * slow loop gets the latest state. An outage gives one event with an `error`, and one without when it is over.
+   * With an async iterable, the set follows its latest list, and the loop fails if that iterable throws. Otherwise as
+   * `watchKey`.
+   */
+  watchMany<T extends JsonOf<Default> = JsonOf<Default>>(
+    keys: KeyNames | AsyncIterable<KeyNames>,
+    options?: BufferOptions<WatchKeyOptions>): AsyncGenerator<KeySetEvent<ValueOf<Default, T>>, void, undefined>;
+  watchMany(keys: KeyNames | AsyncIterable<KeyNames>,
+            options: RawOptions<WatchKeyOptions>): AsyncGenerator<KeySetEvent, void, undefined>;
+  watchMany(keys: KeyNames | AsyncIterable<KeyNames>,
+            options: TextOptions<WatchKeyOptions>): AsyncGenerator<KeySetEvent<string>, void, undefined>;
+  watchMany<T = unknown>(keys: KeyNames | AsyncIterable<KeyNames>,
+                         options: JsonOptions<WatchKeyOptions>): AsyncGenerator<KeySetEvent<T>, void, undefined>;
+  watchMany(keys: KeyNames | AsyncIterable<KeyNames>,
+            options?: WatchKeyOptions): AsyncGenerator<KeySetEvent<ValueOf<Default> | string>, void, undefined>;
+  watchMany(keys: KeyNames | AsyncIterable<KeyNames>, options: WithEncoding<WatchKeyOptions> = {},
+            ...more: unknown[]): Loop<KeySetEvent<unknown>> {
+    checkNoCallback('watchMany', 'watchMany(keys)', [keys, options, ...more]);
+    const lists = listsOf(keys);
+    return endingAtOnce((ended) => watchMany(this.#events, this.#codec, lists, options, ended));
+  }
+
+  /**
+   * Yields all members that have not left, sorted by id, as soon as they are known and then after each change. A slow loop
+   * gets the latest list. It yields nothing after `close()`, and keeps the process alive until the client has closed.
+   */
+  memberList(options?: MemberListOptions): AsyncGenerator<Member[], void, undefined>;
+  memberList(options: MemberListOptions = {}, ...more: unknown[]): Loop<Member[]> {
+    checkNoCallback('memberList', 'memberList()', [options, ...more]);
+    return endingAtOnce((ended) => this.#events.memberList(options, ended));
+  }
+
+  /** Yields whether any node answers, as soon as that is known and then after each change. Otherwise as `memberList`. */
+  availability(options?: WatchOptions): AsyncGenerator<AvailabilityEvent, void, undefined>;
+  availability(options: WatchOptions = {}, ...more: unknown[]): Loop<AvailabilityEvent> {
+    checkNoCallback('availability', 'availability()', [options, ...more]);
+    return endingAtOnce((ended) => this.#events.availability(options, ended));
+  }
+
   /** Yields the known members, then the `member` events until the client closes. Keeps the process alive. */
   members(options?: WatchOptions): AsyncGenerator<MemberEvent, void, undefined>;
   members(options: WatchOptions = {}, ...more: unknown[]): Loop<MemberEvent> {
@@ -270,6 +313,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
    */
   async close(options: CloseOptions = {}): Promise<void> {
     checkOptions('close', options);
+    this.#events.beginClose();
     this.#closed ??= this.#calls.close().then(() => this.#events.close());
     const grace = Math.min(milliseconds(options.grace) ?? 5000, longestTimer);
     const timer = setTimeout(() => this.#calls.abandon(), grace);

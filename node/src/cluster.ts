@@ -19,6 +19,14 @@ export interface MemberEvent extends Member {
   replay: boolean;
 }
 
+/** Whether any node answers. A node that answers may still fail reads; `watchMany` tells whether keys are readable. */
+export interface AvailabilityEvent {
+  /** With `unknown` the client can't tell, as when a proxy has refused its topology streams for about 5 s. */
+  state: 'available' | 'unavailable' | 'unknown';
+  /** A human-readable reason; empty if the cluster is available. */
+  reason: string;
+}
+
 /** What the client knows about the cluster at this moment. */
 export interface ClusterState {
   /** `id` is the name that the node reports; null until it is known. */

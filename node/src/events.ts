@@ -1,11 +1,13 @@
 import { EventEmitter } from 'node:events';
 
 import { checkOptions, isBytes } from './checks';
+import type { AvailabilityEvent, Member } from './cluster';
 import { detached } from './context';
+import { milliseconds } from './durations';
 import { endingAtOnce, type Loop } from './ending';
 import { aborted, invalid, NorikvError, unsent } from './errors';
 import type { NativeClient } from './native';
-import type { WatchOptions } from './options';
+import type { MemberListOptions, WatchOptions } from './options';
 import { onAbort } from './signals';
 import { microtask, setImmediate } from './timers';
 import { Warnings } from './warnings';
@@ -35,6 +37,7 @@ export class Events {
   readonly #iterators = new Set<() => void>();
   #lastIterator = 0;
   #referenced = false;
+  #closing = false;
   #closed = false;
 
   constructor(private readonly native: NativeClient, private readonly emitter: EventEmitter) {
@@ -81,11 +84,34 @@ export class Events {
     yield* this.follow<Event>(options.signal, ended, (native, id, listener) => native.subscribe(id, name, listener, call === 'members'));
   }
 
+  /** `Client.memberList`. */
+  async *memberList(options: MemberListOptions, ended: AbortSignal): Loop<Member[]> {
+    checkOptions('memberList', options);
+    const { signal, debounce, maxWait } = options;
+    if (maxWait !== undefined && debounce === undefined) throw invalid('maxWait needs the option debounce');
+    yield* this.followStates(signal, ended, (native, id, listener) =>
+      native.memberList(id, listener, milliseconds(debounce), milliseconds(maxWait)));
+  }
+
+  /** `Client.availability`. */
+  async *availability(options: WatchOptions, ended: AbortSignal): Loop<AvailabilityEvent> {
+    checkOptions('availability', options);
+    yield* this.followStates(options.signal, ended, (native, id, listener) => native.availability(id, listener));
+  }
+
+  /** As `follow`, but each event replaces the one that waits. It yields none while the client closes and refuses calls. */
+  async *followStates<State>(signal: AbortSignal | undefined, ended: AbortSignal, subscribe: Subscribe): Loop<State> {
+    for await (const state of this.follow<State>(signal, ended, subscribe, 'latest')) {
+      if (!this.#closing) yield state;
+    }
+  }
+
   /**
    * Yields the events of a subscription of its own, which has its own replay. `signal` ends it with an error, `ended`
    * without. The subscription stops as soon as its end is known, because the caller may never ask for the next event.
    */
-  async *follow<Event>(signal: AbortSignal | undefined, ended: AbortSignal, subscribe: Subscribe): Loop<Event> {
+  async *follow<Event>(signal: AbortSignal | undefined, ended: AbortSignal, subscribe: Subscribe,
+                       keeps: 'all' | 'latest' = 'all'): Loop<Event> {
     const events: Event[] = [];
     const id = `${++this.#lastIterator}`;
     let overflowed = false;
@@ -102,6 +128,7 @@ export class Events {
       this.#iterators.add(stop);
       this.#hold();
       subscribe(this.native, id, (event) => {
+        if (keeps === 'latest') events.length = 0;
         overflowed ||= events.length === maxUnread;
         if (overflowed) stop();
         else events.push(event as Event);
@@ -123,6 +150,11 @@ export class Events {
   set referenced(referenced: boolean) {
     this.#referenced = referenced;
     this.#hold();
+  }
+
+  /** The client has begun to refuse calls. */
+  beginClose(): void {
+    this.#closing = true;
   }
 
   /** Ends the iterators and emits `close`. */

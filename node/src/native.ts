@@ -53,6 +53,17 @@ export interface VectorRequest extends Partial<IndexOptions>, SearchOptions {
   k?: number;
 }
 
+/** One subscription of `watchMany`. */
+export interface NativeKeySet {
+  setKeys(keys: string[]): void;
+  /** No further list of keys will come. */
+  endKeys(): void;
+  /** Moves on to the latest state, and returns how that differs from the one that was taken before. */
+  take(): { changed: string[]; left: string[]; error: NativeError | null };
+  /** In the state that was taken last. */
+  entry(key: string): Entry | null;
+}
+
 type IdempotencyKey = string | boolean | undefined;
 
 /**
@@ -93,6 +104,10 @@ export interface NativeClient {
   subscribe(id: string, event: string, listener: (event: unknown) => void, replay: boolean): void;
   /** A subscription too. */
   watchKey(id: string, key: Bytes, listener: (event: unknown) => void, interval: number | undefined): void;
+  /** `listener` is called when there is a new state to take, and when the subscription has ended. */
+  watchMany(id: string, listener: (hasEnded: boolean) => void, interval: number | undefined): NativeKeySet;
+  memberList(id: string, listener: (members: unknown) => void, debounce: number | undefined, maxWait: number | undefined): void;
+  availability(id: string, listener: (event: unknown) => void): void;
   unsubscribe(id: string): void;
   /** Whether to keep the event loop alive without pending calls. */
   hold(hold: boolean): void;

@@ -157,6 +157,13 @@ export interface WatchKeyOptions extends WatchOptions {
   encoding?: 'utf8' | undefined;
 }
 
+export interface MemberListOptions extends WatchOptions {
+  /** Yields a list only when it has not changed for this time. That also delays the first one. */
+  debounce?: Duration | undefined;
+  /** With `debounce`: yields a list this long after the first change at the latest, even if it keeps changing. */
+  maxWait?: Duration | undefined;
+}
+
 export interface CloseOptions {
   /** The time that pending calls get; default 5 s. It does not limit the wait for shards that are being opened. */
   grace?: Duration | undefined;

@@ -78,101 +78,21 @@ test('the alert of the README reports a start without a server, and each later c
     const steps = [start, stop, start, () => client.close().then(stop)];
     const { log } = console;
     console.log = (line) => { log(line); steps.shift()(); };
-    const client = new Client('norikv://127.0.0.1:' + port);
-    client.ref();`;
-  assert.equal(await outputOf('wasAvailable', before), 'unavailable\nback\nunavailable\nback\n');
+    const client = new Client('norikv://127.0.0.1:' + port);`;
+  assert.equal(await outputOf('.availability()', before), 'unavailable\navailable\nunavailable\navailable\n');
 });
 
-test('the alert of the README is silent at a normal start, and until every node is down', async () => {
-  const before = `
-    import { EventEmitter } from 'node:events';
-    const client = new EventEmitter();`;
-  const after = `
-    for (const state of ['up unknown', 'up up', 'down up', 'down suspect', 'down down', 'down down', 'suspect down', 'up down']) {
-      client.cluster = () => ({ nodes: state.split(' ').map((health) => ({ health })) });
-      process.stdout.write('.');
-      client.emit('topology');
-    }`;
-  assert.equal(await outputOf('wasAvailable', before, after), '.....unavailable\n...back\n');
+test('the loop of the README over the list of members gets them from a client', async () => {
+  const before = `${start} const rebalance = (members) => { console.log(members[0].id, members[0].state); client.close(); };`;
+  assert.equal(await outputOf('rebalance(', before), 'node0 alive\n');
 });
 
-test('the recipe of the README for a burst acts once, with the members that have not left', async () => {
-  const before = `
-    const events = [['a', 'alive'], ['b', 'alive'], ['c', 'alive'], ['a', 'failed'], ['b', 'left']];
-    const client = {
-      async *members() {
-        for (const [id, state] of events) yield { id, state };
-        await new Promise((resolve) => setTimeout(resolve, 1000));  // twice the recipe's delay
-      },
-    };
-    const rebalance = (members) => console.log([...members].join(' '));`;
-  assert.equal(await outputOf('rebalance(', before), 'a,failed c,alive\n');
-});
-
-test('the recipe of the README for a burst gets the members from a client', async () => {
-  const before = `${start} const rebalance = (members) => { console.log([...members].join(' ')); client.close(); };`;
-  assert.equal(await outputOf('rebalance(', before), 'node0,alive\n');
-});
-
-test('the recipe of the README for a burst does not act after the client has closed', async () => {
-  const before = `
-    const client = { members: () => [{ id: 'a', state: 'alive' }] };
-    const rebalance = () => console.log('too late');`;
-  assert.equal(await outputOf('rebalance(', before), '');
-});
-
-test('the recipe of the README for a burst survives an action that fails', async () => {
-  const before = `${start} const rebalance = () => { client.close(); return client.put('members', ''); };`;
-  assert.equal(await outputOf('rebalance(', before), 'the client was closed\n');
-});
-
-/**
- * Runs the recipe for a burst, whose timer fires only at `endBurst()`. The first run of `rebalance` begins with the member
- * `a`, and lasts until `finish()` or `fail()`. `steps` continue the generator `members()`. Each run ends by printing its map.
- */
-function outputWithSlowRun(steps, after = '') {
-  const before = `
-    const timers = new Set();
-    const setTimeout = (callback) => { timers.add(callback); return callback; };
-    const clearTimeout = (callback) => timers.delete(callback);
-    const idle = () => new Promise(setImmediate);
-    async function endBurst() {
-      for (const callback of timers) callback();
-      timers.clear();
-      await idle();
-    }
-    let finish, fail;
-    async function rebalance(members) {
-      if (!finish) await new Promise((resolve, reject) => { finish = resolve; fail = reject; });
-      console.log([...members.keys()].join(' '));
-    }
-    console.warn = console.log;
-    const alive = (id) => ({ id, state: 'alive' });
-    const client = { async *members() { yield alive('a'); await endBurst(); ${steps} await idle(); } };`;
-  return outputOf('rebalance(', before, after);
-}
-
-test('the recipe of the README for a burst does not change the map of a run', async () => {
-  assert.equal(await outputWithSlowRun("yield alive('b'); finish();"), 'a\n');
-});
-
-test('the recipe of the README for a burst starts a run only after the previous one', async () => {
-  assert.equal(await outputWithSlowRun("yield alive('b'); await endBurst(); finish();"), 'a\na b\n');
-});
-
-test('the recipe of the README for a burst skips a waiting run that is outdated', async () => {
-  const steps = "yield alive('b'); await endBurst(); yield alive('c'); await endBurst(); finish();";
-  assert.equal(await outputWithSlowRun(steps), 'a\na b c\n');
-});
-
-test('the recipe of the README for a burst skips a waiting run after the client has closed', async () => {
-  assert.equal(await outputWithSlowRun("yield alive('b'); await endBurst();", 'finish();'), 'a\n');
-});
-
-test('the recipe of the README for a burst reports a run that fails, and starts the next', async () => {
-  const steps = "yield alive('b'); await endBurst();";
-  assert.equal(await outputWithSlowRun(`${steps} fail(new Error('failed'));`), 'failed\na b\n');
-  assert.equal(await outputWithSlowRun(`${steps} fail();`), 'undefined\na b\n');
+test('the loop of the README over a set of keys gets their values, or warns of an outage', async (t) => {
+  const reconnect = 'const reconnect = (host, port) => { console.log(host, port); client.close(); };';
+  assert.equal(await outputOf('reconnect(', `${start} ${reconnect} await client.put('host', 'db1');`), 'db1 undefined\n');
+  const silent = `import { Client } from 'norikv'; const client = new Client('norikv://${await support.silentNode(t)}');
+    console.warn = () => { console.log('warned'); client.close({ grace: 0 }); };`;
+  assert.equal(await outputOf('reconnect(', `${silent} ${reconnect}`), 'warned\n');
 });
 
 test('the worker of the README reports a version, or an error with its code and maybeApplied', support.onHost, async (t) => {

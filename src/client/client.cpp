@@ -181,7 +181,9 @@ Operation Client::sleep(ClampedDuration duration, ScopeOptions options, ReadyCal
   return {impl_->core, impl_->core->sleep(duration, std::move(options.scope), std::move(callback))};
 }
 
-Operation Client::sleep(ClampedDuration duration, ReadyCallback callback) { return sleep(duration, {}, std::move(callback)); }
+Operation Client::sleep(ClampedDuration duration, ReadyCallback callback) {
+  return sleep(duration, {}, std::move(callback));
+}
 
 Stats Client::stats() const { return impl_ == nullptr ? Stats{} : impl_->core->stats(); }
 

@@ -1,5 +1,5 @@
 #include <algorithm>
-#include <string>
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -13,15 +13,10 @@ Ending ending_of(ErrorCode code) {
   return code == ErrorCode::deadline_exceeded ? Ending::out_of_time : Ending::interrupted;
 }
 
-/// See `ErrorFacts::silent_nodes`.
-std::string silent_nodes(const ClusterState& cluster, const Streams& streams, TimePoint now) {
-  std::string addresses;
-  for (std::size_t node = 0; node < cluster.index_count(); ++node) {
-    if (!cluster.present(node)) continue;
-    if (cluster.health(node) != NodeHealth::down && !streams.is_overdue(node, now)) return {};
-    addresses.append(addresses.empty() ? "" : ", ").append(cluster.address(node));
-  }
-  return addresses;
+bool is_server_silent(const ClusterState& cluster, const Streams& streams, TimePoint now) {
+  return std::ranges::all_of(std::views::iota(0UZ, cluster.index_count()), [&](std::size_t node) {
+    return !cluster.present(node) || cluster.health(node) == NodeHealth::down || streams.is_overdue(node, now);
+  });
 }
 
 }  // namespace
@@ -107,7 +102,7 @@ ErrorFacts Session::facts_of(const Operation& op, Ending ending, const Verdict& 
   }
   facts.may_be_cluster = cluster.may_be_cluster();
   facts.has_only_down_nodes = cluster.count_nodes(NodeHealth::down) == cluster.node_count();
-  facts.silent_nodes = silent_nodes(cluster, streams_, now);
+  facts.is_server_silent = is_server_silent(cluster, streams_, now);
   facts.noticed_late = noticed_late;
   facts.write.key_is_busy = op.writes() && is_of_key(op.request().method) && writes_.is_key_busy(op.request().place());
   facts.write.one_at_a_time = env_.options.writes.in_flight_per_shard == 1;

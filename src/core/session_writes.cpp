@@ -13,7 +13,8 @@ step::Fail too_late(const Operation& op) {
   const Verdict& last = op.retries.last_verdict();
   const bool is_unreached = op.failures.count() > 0 && !op.has_recovered && last.code == ErrorCode::unavailable;
   if (is_unreached && !op.request().can_restart) return {last};
-  return op.write.failure_by_conflict().value_or(step::Fail{verdict_of(ErrorCode::overloaded), Ending::waited_too_long});
+  return op.write.failure_by_conflict().value_or(
+      step::Fail{verdict_of(ErrorCode::overloaded), Ending::waited_too_long});
 }
 
 }  // namespace

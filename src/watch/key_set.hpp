@@ -37,7 +37,8 @@ class KeySet {
 
   void set_list(std::vector<std::string> keys, TimePoint now);
   void on_event(SubscriberId id, const KeyEvent& event, TimePoint now);
-  /// Starts and stops watches, and returns the event that is due. `is_polling`: whether further results may follow soon.
+  /// Starts and stops watches, and returns the event that is due. `is_polling`: whether further results may follow
+  /// soon.
   [[nodiscard]] std::optional<KeySetEvent> run(bool is_polling, TimePoint now);
   /// When to call `run` at the latest; none if it has nothing to do.
   [[nodiscard]] std::optional<TimePoint> next_deadline() const;
@@ -67,7 +68,7 @@ class KeySet {
   std::map<SubscriberId, Error> failures_;  // of the members that are unreadable
   std::optional<Error> refusal_;            // of the latest list, or of one of its keys
   bool is_refusal_new_ = false;
-  std::optional<TimePoint> changed_at_;     // the first change since the last event
+  std::optional<TimePoint> changed_at_;  // the first change since the last event
   bool has_had_event_ = false;
   KeyEntries last_entries_;
   std::optional<Error> last_error_;

@@ -151,7 +151,8 @@ void Poller::dequeue_first(Shard& shard) {
   key.in_schedule_ = schedule_of(key).insert(std::move(first));
 }
 
-/// A queue normally moves on when a poll of its shard ends. But the share can grow, and a dequeued key may not be polled.
+/// A queue normally moves on when a poll of its shard ends. But the share can grow, and a dequeued key may not be
+/// polled.
 void Poller::check_queues(std::size_t limit) {
   const std::size_t share = share_of(limit);
   for (auto& [number, shard] : shards_) {

@@ -35,9 +35,9 @@ class Server;
 /// Each shard may have an equal share of the polls in flight, so that one which stalls leaves room for the others. Its
 /// further keys wait in a queue of their own.
 ///
-/// So a key is in one of four places: in a schedule, in its shard's queue, among the waiting keys, or being polled. Keys
-/// with small values have their own schedule, so that they do not wait behind keys for which the `ByteWindow` has no
-/// room.
+/// So a key is in one of four places: in a schedule, in its shard's queue, among the waiting keys, or being polled.
+/// Keys with small values have their own schedule, so that they do not wait behind keys for which the `ByteWindow` has
+/// no room.
 class Poller {
  public:
   /// A key that is unreadable for less is not reported: a connection was replaced, for no server restarts that fast.
@@ -55,7 +55,8 @@ class Poller {
   class Key;
   using Schedule = std::multimap<TimePoint, Key*>;
 
-  Poller(Server& server, std::uint64_t seed) : server_(server), random_(seed), phase_(util::Random{seed}.jitter(max_duration)) {}
+  Poller(Server& server, std::uint64_t seed)
+      : server_(server), random_(seed), phase_(util::Random{seed}.jitter(max_duration)) {}
 
   /// None if that would exceed `max_watched_keys`. `hash`: of the key as it is sent.
   [[nodiscard]] std::optional<SubscriberId> try_subscribe(const std::string& name, std::uint64_t hash,

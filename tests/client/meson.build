@@ -44,7 +44,7 @@ adapter_tests = executable('adapter_tests', assertions,
   files('bulk_test.cpp', 'combine_test.cpp', 'shard_number_test.cpp',
         'blocking_test.cpp', 'coro_allocation_test.cpp', 'coro_combinators_test.cpp', 'coro_functions_test.cpp', 'coro_lifetime_test.cpp',
         'coro_misuse_test.cpp', 'coro_random_test.cpp', 'coro_task_test.cpp', 'coro_test.cpp', 'coro_threads_test.cpp', 'future_test.cpp',
-        'ranges_test.cpp', 'sleep_test.cpp', 'watch_test.cpp',
+        'ranges_test.cpp', 'sleep_test.cpp', 'states_test.cpp', 'watch_test.cpp',
         '../connect/connect_test.cpp', '../support/allocations.cpp'),
   include_directories: tests_include, build_by_default: false, override_options: test_options,
   dependencies: [norikv_connect_dep, norikv_client_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])

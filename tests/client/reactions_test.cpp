@@ -10,7 +10,7 @@
 #include "client/guest.hpp"
 #include "client/recorder.hpp"
 
-// The operators with the observables of a client. examples/alerts.cpp runs the two recipes of the manual.
+// The operators with the observables of a client.
 namespace norikv::client_reactions_test {
 
 using namespace test;

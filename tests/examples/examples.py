@@ -201,11 +201,34 @@ class Examples(unittest.TestCase):
         self.check("members", *["node[012] joined"] * 3,
                    *(f"node3 {change}" for change in ("joined", "suspected", "failed", "recovered", "left")), runner=run_flushed)
 
+    def test_feature_flags(self):
+        """feature_flags follows its index, and is not ready during an outage"""
+        if norikv is None:
+            self.skipTest("the command is not built")
+        with contextlib.ExitStack() as cleanup, contextlib.ExitStack() as server:
+            url = f"norikv://{server.enter_context(served())}"
+
+            def put(key, value):
+                subprocess.run([norikv, "put", key, value, "--url", url], check=True, capture_output=True, env=environment({}))
+
+            put("beta", "on")
+            put("flags", "beta\ndark")
+            program = cleanup.enter_context(subprocess.Popen([programs / "example_feature_flags", url], text=True,
+                                                             stdout=subprocess.PIPE, stderr=subprocess.DEVNULL))
+            cleanup.callback(program.kill)
+            self.assertEqual([program.stdout.readline() for _ in range(3)], ["beta: on\n", "dark: not set\n", "ready\n"])
+            put("flags", "beta\nnew")
+            self.assertEqual([program.stdout.readline() for _ in range(2)], ["new: not set\n", "dark is no longer listed\n"])
+            server.close()
+            self.assertEqual(program.stdout.readline(), "not ready\n")
+            program.terminate()
+            self.assertEqual((program.wait(PATIENCE), program.stdout.read()), (0, ""))
+
     def test_alerts(self):
         """alerts reports a start without a server and a restart once each, and eight member events as one"""
         # The restart is a second burst, unless it is slow enough for two.
-        restart = r"unavailable\n(members: \d\n)?back\nmembers: 2"
-        self.check("alerts", "unavailable", "back", "members: 2", restart, runner=run_flushed)
+        restart = r"unavailable \(.+\)\n(members: \d\n)?available\nmembers: 2"
+        self.check("alerts", r"unavailable \(.+ is unreachable: .+\)", "available", "members: 2", restart, runner=run_flushed)
 
     def test_topology_watch(self):
         """topology_watch sees leaders move, each time from where they had moved to"""

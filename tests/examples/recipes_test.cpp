@@ -5,8 +5,6 @@
 #include <array>
 #include <csignal>
 #include <future>
-#include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -17,7 +15,6 @@
 #include <norikv/testing/cluster.hpp>
 #include <norikv/testing/loop_runner.hpp>
 
-#include "../../examples/settled_members.hpp"
 #include "support/catch.hpp"
 
 extern char** environ;  // NOLINT(readability-redundant-declaration): not every system declares it
@@ -36,94 +33,30 @@ norikv::MemberEvent event_of(const std::string& id, MemberChange change, MemberS
   return {.change = change, .member = {.id = id, .address = "", .state = state}};
 }
 
-struct Bursts {
-  LoopRunner runner;
-  norikv::Subject<norikv::MemberEvent> subject{runner.loop()};
-  std::vector<Members> seen;
-  norikv::Subscription subscription =
-      settled_members(subject.observable()).subscribe([this](const Members& members) { seen.push_back(members); });
-};
-
-// These two cases wait for the recipe's quiet time, which is real time.
-TEST_CASE_METHOD(Bursts, "a burst gives the latest state of each member once") {
-  subject.publish(event_of("a", MemberChange::joined, MemberState::alive));
-  subject.publish(event_of("b", MemberChange::joined, MemberState::alive));
-  subject.publish(event_of("a", MemberChange::failed, MemberState::failed));
-  REQUIRE(runner.run_until([&] { return !seen.empty(); }));
-  subject.end();
-  REQUIRE(runner.run_until_idle());
-  CHECK(seen == std::vector<Members>{{{"a", MemberState::failed}, {"b", MemberState::alive}}});
-}
-
-TEST_CASE_METHOD(Bursts, "a later burst keeps the members of an earlier one, except those that have left") {
-  subject.publish(event_of("a", MemberChange::joined, MemberState::alive));
-  subject.publish(event_of("b", MemberChange::joined, MemberState::alive));
-  REQUIRE(runner.run_until([&] { return seen.size() == 1; }));
-  subject.publish(event_of("a", MemberChange::left, MemberState::left));
-  REQUIRE(runner.run_until([&] { return seen.size() == 2; }));
-  CHECK(seen[1] == Members{{"b", MemberState::alive}});
-}
-
-TEST_CASE("the members of a queued replay arrive before the end, although the client has been destroyed") {
-  const Cluster cluster = Cluster::start({.nodes = 2, .profile = Profile::replicated}).value();
-  LoopRunner runner;
-  auto client = std::make_unique<norikv::Client>(norikv::Client::from_url(runner.loop(), cluster.url()).value());
-  REQUIRE(runner.run_until([&] { return client->cluster()->members.size() == 2; }));
-
-  std::vector<Members> seen;
-  std::optional<std::vector<Members>> seen_at_end;
-  const auto subscription =
-      settled_members(client->members())
-          .subscribe([&](const Members& members) { seen.push_back(members); }, [&] { seen_at_end = seen; });
-  client.reset();
-  REQUIRE(seen.empty());
-  REQUIRE(runner.run_until([&] { return seen_at_end.has_value(); }));
-  CHECK(*seen_at_end == std::vector<Members>{{{"node0", MemberState::alive}, {"node1", MemberState::alive}}});
-}
-
-TEST_CASE("two watched keys are acted on when both have been read, and after each change") {
+TEST_CASE("two watched keys are acted on when both have been read and after each change, and tell the readiness") {
   Cluster cluster = Cluster::start({.profile = Profile::replicated}).value();
   cluster.seed("host", "db1");
   LoopRunner runner;
   auto client = norikv::Client::from_url(runner.loop(), cluster.url()).value();
   std::vector<std::string> seen;
-  const auto reconfigure = [&](const std::optional<norikv::Entry>& first, const std::optional<norikv::Entry>& second) {
-    seen.push_back((first ? first->value : "none") + ":" + (second ? second->value : "none"));
+  const auto reconfigure = [&](const norikv::Entry* host, const norikv::Entry* port) {
+    seen.push_back((host != nullptr ? host->value : "none") + ":" + (port != nullptr ? port->value : "none"));
   };
 
-  const auto state_of = [&](std::string_view key) {
-    return client.watch(key).filter(&norikv::KeyEvent::has_new_state).map(&norikv::KeyEvent::after);
-  };
-  const auto settings = norikv::combine_latest(state_of("host"), state_of("port")).subscribe([&](const auto& latest) {
-    const auto& [host, port] = latest;
-    reconfigure(host, port);
+  const auto settings = client.watch_many({"host", "port"});
+  const auto subscription = settings.subscribe([&](const norikv::KeySetEvent& event) {
+    if (!event.error) reconfigure(event.entries.get("host"), event.entries.get("port"));  // null if it is missing
   });
+  const auto is_ready = settings.map([](const norikv::KeySetEvent& event) { return !event.error; });
 
+  std::vector<bool> states;
+  const auto readiness = is_ready.distinct_until_changed().subscribe([&](bool ready) { states.push_back(ready); });
   REQUIRE(runner.run_until([&] { return !seen.empty(); }));
   client.put("port", "5432", [](const auto&) {});
   REQUIRE(runner.run_until([&] { return seen.back() == "db1:5432"; }));
-  CHECK(seen == std::vector<std::string>{"db1:none", "db1:5432"});
-}
-
-norikv::Observable<bool> readiness(const norikv::Client& client, const norikv::Observable<bool>& availability) {
-  const auto config = client.watch("config").filter(&norikv::KeyEvent::has_new_state).map(&norikv::KeyEvent::after);
-  const auto is_ready = [](const auto& latest) { return std::get<0>(latest).has_value() && std::get<1>(latest); };
-  return norikv::combine_latest(config.distinct_until_changed(), availability).map(is_ready).distinct_until_changed();
-}
-
-TEST_CASE("a service is ready while it has a configuration and the cluster is available") {
-  Cluster cluster = Cluster::start({.profile = Profile::replicated}).value();
-  cluster.seed("config", "value");
-  LoopRunner runner;
-  auto client = norikv::Client::from_url(runner.loop(), cluster.url()).value();
-  norikv::Subject<bool> availability{runner.loop()};
-  std::vector<bool> states;
-  const auto subscription =
-      readiness(client, availability.observable()).subscribe([&](bool is_ready) { states.push_back(is_ready); });
-  availability.publish(true);
-  REQUIRE(runner.run_until([&] { return states.size() == 1; }));
-  availability.publish(false);
+  const auto fault = cluster.reply_with({13, "the node is up, but fails every read"});
   REQUIRE(runner.run_until([&] { return states.size() == 2; }));
+  CHECK(seen == std::vector<std::string>{"db1:none", "db1:5432"});
   CHECK(states == std::vector{true, false});
 }
 

@@ -204,10 +204,11 @@ TEST_CASE("The description of a refused connection begins with the message") {
 
 TEST_CASE("Causes keep their numbers and names") {
   int number = 0;
-  for (const char* name :
-       {"none", "connection_refused", "no_connection", "proxy_answer", "no_leader", "leader_lost", "shard_opening",
-        "wrong_shard_count", "writes_dropped", "write_unconfirmed", "busy_key", "busy_shard", "loop_blocked",
-        "shard_count_unknown", "slow_loop", "concurrent_write", "read_denied", "rival_leaders", "no_answer", "unknown"})
+  for (const char* name : {"none",           "connection_refused",  "no_connection", "proxy_answer",
+                           "no_leader",      "leader_lost",         "shard_opening", "wrong_shard_count",
+                           "writes_dropped", "write_unconfirmed",   "busy_key",      "busy_shard",
+                           "loop_blocked",   "shard_count_unknown", "slow_loop",     "concurrent_write",
+                           "read_denied",    "rival_leaders",       "no_answer",     "unknown"})
     CHECK(to_string(static_cast<ErrorCause>(number++)) == name);
 }
 

@@ -106,7 +106,7 @@ unit_test_files = files(
   '../flow/scheduler_test.cpp',
   '../flow/unconfirmed_bulk_test.cpp',
   # src/watch
-  '../watch/link_test.cpp', '../watch/poller_test.cpp',
+  '../watch/key_set_test.cpp', '../watch/link_test.cpp', '../watch/poller_test.cpp', '../watch/shards_test.cpp',
 )
 
 if grpc_enabled

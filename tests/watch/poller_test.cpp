@@ -12,19 +12,21 @@ using namespace std::chrono_literals;
 using watch::OpeningDelay;
 using watch::Poller;
 
-/// A poller on a virtual clock. The hash of a key is its first letter, and each hash is a shard of its own.
+/// A poller on a virtual clock. The hash of a key is its first letter, and `closed` takes each hash for a shard.
 struct World final : watch::Server {
   explicit World(std::uint64_t seed = 1) : poller(*this, seed) {}
 
   [[nodiscard]] bool awaits_listing(std::uint64_t hash) const override {
     return closed.contains(static_cast<char>(hash));
   }
+  [[nodiscard]] std::uint32_t total_shards() const override { return 1; }
   [[nodiscard]] std::uint64_t progress() const override { return openings; }
   [[nodiscard]] std::optional<Error> failure_of(const Poller::Key& /*key*/) const override { return failure; }
   void test(Duration /*timeout*/, TimePoint /*now*/) override { ++tests; }
 
   watch::SubscriberId subscribe(const std::string& key, Duration interval = 1s) {
-    return poller.try_subscribe(key, static_cast<std::uint64_t>(key[0]), interval, now).value();
+    return poller.try_subscribe(key, static_cast<std::uint64_t>(key[0]), interval, watch::Start::at_random, now)
+        .value();
   }
   Poller::Key* start() {
     if (std::exchange(answered_tests, tests) < tests) poller.on_test_result(failure, now);
@@ -302,7 +304,7 @@ TEST_CASE("A key is forgotten with its last subscriber, wherever it is") {
 TEST_CASE("The limit of watched keys counts keys, not subscriptions") {
   World world;
   const auto accepts = [&](std::uint64_t key) {
-    return world.poller.try_subscribe(std::to_string(key), key, 1s, world.now).has_value();
+    return world.poller.try_subscribe(std::to_string(key), key, 1s, watch::Start::at_random, world.now).has_value();
   };
   std::size_t accepted = 0;
   for (std::uint64_t key = 0; key <= max_watched_keys; ++key) accepted += accepts(key) ? 1 : 0;

@@ -79,7 +79,8 @@ void FullClient::start_bulk_calls() {
 
 void FullClient::start_watches() {
   for (std::size_t number = 0; number < size_; ++number)
-    watches_.push_back(poller_.try_subscribe(key_of(number), key_hash(key_of(number)), 1s, watch::Start::at_random, now_).value());
+    watches_.push_back(
+        poller_.try_subscribe(key_of(number), key_hash(key_of(number)), 1s, watch::Start::at_random, now_).value());
   run_for(1s);
   state_ = State::frozen;
   run_for(1s);  // The next polls start.

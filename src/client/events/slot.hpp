@@ -22,8 +22,8 @@ class SlotOwner : public ScopeObserver {
   template <class Event, class Add>
   [[nodiscard]] static Observable<Event> observable(std::shared_ptr<SlotOwner> owner, Add add);
 
-  /// Subscribes to `source` as a part of the subscription of `parent`. Call it in `add`, before the owner gets the slot.
-  /// [any thread]
+  /// Subscribes to `source` as a part of the subscription of `parent`. Call it in `add`, before the owner gets the
+  /// slot. [any thread]
   template <class Event>
   static void connect_beside(const Observable<Event>& source, Slot& parent, Subscriber<Event> subscriber) {
     source.connect_beside(parent, std::move(subscriber));

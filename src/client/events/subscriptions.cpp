@@ -121,7 +121,8 @@ Observable<KeySetEvent> Client::watch_lists(const Observable<std::vector<std::st
                     given = options != nullptr ? *options : WatchOptions{}](detail::SlotOf<KeySetEvent> slot) {
     const auto input = std::make_shared<detail::KeyLists>();
     detail::SlotOwner::connect_beside(
-        lists, *slot, {[input](const std::vector<std::string>& keys) { input->publish(keys); }, [input] { input->end(); }});
+        lists, *slot,
+        {[input](const std::vector<std::string>& keys) { input->publish(keys); }, [input] { input->end(); }});
     client->watch_many(std::move(slot), input, given);
   };
   return detail::SlotOwner::observable<KeySetEvent>(core(), add);

@@ -1,6 +1,7 @@
 #include "core/operations/error_report.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 #include "core/confirm/confirmer.hpp"
 #include "core/server_assumptions.hpp"
@@ -113,11 +114,13 @@ bool add_unreached(Error& error, const ErrorFacts& facts) {
 /// Names a server that has stopped answering. That also explains a missing leader, and what looks like an opening.
 bool add_silence(Error& error, const ErrorFacts& facts) {
   // A blocked loop may not have read the answers.
-  if (facts.silent_nodes.empty() || !is_unanswered(error.code) || facts.noticed_late >= noticeable_delay) return false;
-  add(error, ErrorCause::no_answer, "the server does not answer at " + facts.silent_nodes);
-  // The attempts of a search can be older than the operation, and would only repeat that.
-  error.attempts.resize(std::min<std::size_t>(error.attempts.size(), facts.own_attempts));
-  error.attempts_made = facts.own_attempts;
+  if (!facts.is_server_silent || !is_unanswered(error.code) || facts.noticed_late >= noticeable_delay) return false;
+  add(error, ErrorCause::no_answer, "the server does not answer");
+  // The unanswered attempts of a search can be longer than the operation's timeout, and would only repeat that.
+  auto of_search = error.attempts | std::views::drop(facts.own_attempts);
+  const auto unanswered = std::ranges::remove(of_search, ErrorCode::deadline_exceeded, &Attempt::outcome);
+  error.attempts.erase(unanswered.begin(), unanswered.end());
+  error.attempts_made = std::max(facts.own_attempts, static_cast<std::uint32_t>(error.attempts.size()));
   return true;
 }
 

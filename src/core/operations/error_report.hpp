@@ -73,7 +73,7 @@ struct ErrorFacts {
 
   std::vector<Attempt> attempts{};  ///< Failed attempts, including those of the leader search that it waits for.
   std::uint32_t attempts_made = 0;
-  std::uint32_t own_attempts = 0;  ///< Those that are not of the search. They come first.
+  std::uint32_t own_attempts = 0;    ///< Those that are not of the search. They come first.
   std::string node{};                ///< The node that was asked last.
   bool shard_may_not_exist = false;  ///< The shard count is unknown, and may be too small for `shard`.
   bool has_recovered = false;        ///< A request of the operation has succeeded after its last failure.
@@ -92,7 +92,7 @@ struct ErrorFacts {
   std::optional<Obstacle> outage{};  ///< Set if connecting to every node fails at present.
   std::string named_leader{};        ///< The leader that the last refusal has named; empty if it has named none.
   bool has_only_down_nodes = false;  ///< The health of every node is `down`.
-  std::string silent_nodes{};        ///< The addresses of all nodes if none of them answers; otherwise empty.
+  bool is_server_silent = false;     ///< Every node is down, or has stopped sending its views and answers.
   bool may_be_cluster = false;       ///< See `ClusterState::may_be_cluster`.
   bool lacks_token = false;          ///< The operation has no request in flight, and operations wait for a token.
 };

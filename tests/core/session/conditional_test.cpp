@@ -224,6 +224,28 @@ TEST_CASE("A mismatch means another round, up to max_rounds") {
   CHECK(script.quiet());
 }
 
+TEST_CASE("By default an update goes on until no time is left, and then fails its condition") {
+  ClientOptions options = nodes(1);
+  options.writes.confirm = GENERATE(Confirm::never, Confirm::always);
+  const Duration timeout = GENERATE(Duration{500ms}, Duration{5s}, Duration{1min});
+  const Duration write_time = GENERATE(Duration{2ms}, Duration{100ms});
+  World world{options};
+  Script& script = world.script;
+  const TimePoint began = script.now();
+  const auto update = script.update(4, append_x, {.timeout = timeout, .max_rounds = UpdateOptions{}.max_rounds});
+  while (update.pending()) {
+    if (script.unanswered().empty()) script.wait(1ms);
+    for (const OnWire& request : script.unanswered()) {
+      if (request.method == a_put) script.wait(write_time);
+      script.answer(request, request.method == a_put ? mismatch() : found("other"));
+    }
+  }
+  CAPTURE(timeout, write_time, update.error().describe());
+  CHECK(update.failed_with(ErrorCode::precondition_failed));
+  CHECK_FALSE(update.error().maybe_applied);
+  CHECK(script.now() - began >= timeout / 2);
+}
+
 TEST_CASE("A missing key whose write was refused is looked at again, and the function runs only if it is there now") {
   const bool came = GENERATE(false, true);
   const std::uint32_t max_rounds = GENERATE(1u, 2u);

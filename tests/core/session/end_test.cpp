@@ -59,6 +59,7 @@ TEST_CASE("Closing ends an operation in every phase, in the order of submission"
     CHECK(operation.failed_with(ErrorCode::closed));
     CHECK(operation.error().phase == phase);
   }
+  script.wait(2 * ConnectionOptions{}.silence);  // One of them was opening its shard.
   CHECK(script.session().closed());
 }
 

@@ -316,7 +316,7 @@ TEST_CASE("A get that has only waited behind others is unavailable if connecting
   }
   script.wait(50ms);
   CHECK(behind.failed_with(is_frozen ? ErrorCode::deadline_exceeded : ErrorCode::unavailable));
-  CHECK(behind.error().cause == (is_frozen ? ErrorCause::none : ErrorCause::connection_refused));
+  CHECK(behind.error().cause == (is_frozen ? ErrorCause::no_answer : ErrorCause::connection_refused));
 }
 
 TEST_CASE("A refused get is unavailable, also if its deadline interrupts an attempt") {

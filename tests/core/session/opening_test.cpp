@@ -312,10 +312,10 @@ TEST_CASE("The time in which the loop is blocked does not count as a silence of 
   }
   script.close();
   script.oversleep(0s);
-  // The first second of the pause can't be told from an idle loop.
+  // Up to a second of the pause can't be told from an idle loop.
   script.wait(2 * ConnectionOptions{}.silence - 1s - 1ms);
   CHECK_FALSE(script.cancelled(script.opening));
-  script.wait(1ms);
+  script.wait(1s + 1ms);
   CHECK(script.session().closed());
 }
 

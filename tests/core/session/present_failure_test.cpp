@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <optional>
 
 #include "support/session_script.hpp"
@@ -25,6 +26,33 @@ TEST_CASE("A read that may be opening its shard is failing once all nodes are do
   const Error error = failure_of(script, read).value();
   CHECK(error.code == ErrorCode::unavailable);
   CHECK(error.message == "the server does not answer");
+}
+
+TEST_CASE("The errors of a frozen server say that it does not answer, and blame neither a leader nor an opening") {
+  Led script;
+  const std::uint32_t shard = GENERATE(1U, 5U);
+  script.get(shard, {.timeout = 1min});
+  for (int round = 0; round < 7; ++round) {
+    const auto read = script.get(shard, {.timeout = 1500ms});
+    script.wait(1500ms);
+    const Error& error = read.error();
+    CAPTURE(round, error.describe());
+    CHECK((error.code == ErrorCode::deadline_exceeded && error.cause == ErrorCause::no_answer));
+    CHECK_FALSE((error.describe().contains("leader") || error.describe().contains("opened")));
+    CHECK(std::ranges::all_of(error.attempts, [](const Attempt& attempt) { return attempt.duration <= 1500ms; }));
+    for (const OnWire& request : script.unanswered()) {
+      if (request.cancelled || request.deadline <= script.now()) script.answer(request, timed_out());
+    }
+  }
+}
+
+TEST_CASE("A timeout has no cause while the node sends its views") {
+  Led script;
+  const auto read = script.get(1, {.timeout = 1500ms});
+  script.wait(1s);
+  script.claims(0, {0, 1});
+  script.wait(500ms);
+  CHECK(read.error().cause == ErrorCause::none);
 }
 
 TEST_CASE("A read without a failed attempt is not failing while a node is not down") {

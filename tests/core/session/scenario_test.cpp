@@ -75,6 +75,7 @@ class Scenario {
 
 /// Everything that is still on its way completes; then nothing may be left.
 void check_all_gone(Script& script) {
+  if (script.session().awaits_openings()) script.wait(2 * ConnectionOptions{}.silence);  // No further view comes.
   for (const OnWire& request : script.unanswered()) {
     INFO("call " << static_cast<std::uint64_t>(request.id));
     CHECK(request.cancelled);  // else nobody would ever have ended it

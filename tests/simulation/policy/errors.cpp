@@ -50,6 +50,12 @@ bool was_too_late(const OperationRecord& operation, Duration slowest_write, Time
          has_paused && left < now - operation.submitted && left < std::max(time_for_a_write, slowest_write * 3 / 2);
 }
 
+// An update starts no further round in the last quarter of its time, or in the last 400 ms if that is less.
+bool has_time_for_round(const OperationRecord& operation, TimePoint now) {
+  const Duration quarter = (operation.deadline - operation.submitted) / 4;
+  return operation.deadline - now >= std::min<Duration>(quarter, std::chrono::milliseconds{400});
+}
+
 // Whether a vector write has failed because the node has acknowledged it without saying that it keeps it.
 bool is_unconfirmed_vector_write(const OperationRecord& operation, const Scenario& scenario) {
   if (scenario.dialects.says_it_keeps_vectors || scenario.options.writes.confirm == Confirm::never) return false;
@@ -187,7 +193,8 @@ void Policy::check_retried(const OperationRecord& operation) const {
   const bool repeatable = !last_attempt.is_write() || operation.may_repeat() || last.definite;
   if (operation.looks == Looks::update && last_attempt.is_write() &&
       operation.error->code == ErrorCode::precondition_failed && !operation.outcome_unknown() &&
-      operation.rounds.back().version && operation.rounds.size() < operation.max_rounds)
+      operation.rounds.back().version && operation.rounds.size() < operation.max_rounds &&
+      has_time_for_round(operation, agenda_.now()))
     fail("gave-up", operation, "it ended after " + std::to_string(operation.rounds.size()) + " rounds");
   if (operation.is_snapshot() && operation.error->code == ErrorCode::not_found) return;
   Duration longest = last.pause;

@@ -216,9 +216,7 @@ class Policy {
   void count_silence(const OnWire& call, bool answered);
   void check_back_off() const;
   void check_retry_budget() const;
-  [[nodiscard]] static bool may_return_after(Class failure) {
-    return failure == Class::ambiguous || failure == Class::throttled || failure == Class::unknown_level;
-  }
+  [[nodiscard]] static bool may_return_after(Meaning::Class failure);
   [[nodiscard]] static const AttemptRecord* attempt_after(const BudgetStep& step);
 
   const Scenario& scenario_;

@@ -29,6 +29,10 @@ bool Policy::needs_leader(const OperationRecord& operation) const {
   return operation.is_write() || core::needs_leader(operation.consistency);
 }
 
+bool Policy::may_return_after(Class failure) {
+  return failure == Class::ambiguous || failure == Class::throttled || failure == Class::unknown_level;
+}
+
 // Whether a retry may return to this node regardless of the leader: after an unknown outcome, because only this node
 // may know the idempotency key, or to try the other name of a consistency level.
 bool Policy::repeats_where_it_was(const OperationRecord& operation, std::size_t node) const {
