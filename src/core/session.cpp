@@ -53,7 +53,7 @@ void Session::set_deadline_timer(Operation& op) {
 
 /// Processes all work that an input has made ready, until none is left.
 void Session::run(TimePoint now) {
-  if (!delayed_writes_.empty()) start_delayed_writes(now);
+  own_requests_.start_delayed_writes(now);
   follow_shard_count(now);
   for (;;) {
     if (const std::optional<ClusterChanges> changes = topology_.take_changes()) {
@@ -165,13 +165,17 @@ void Session::launch(Operation& op, std::size_t node, AttemptReason reason, Time
   record.has_level_text = static_cast<bool>(request.consistency_text);
   Openings::Shards closed;
   if (is_of_key(call.method)) closed = shard_knowledge().may_open(node, request.shard, request.key);
-  const bool reads_lock = router_.needs_lock(op, node, now);
+  const bool reads_lock = locks_.forbid(op, node, now);
   if (reads_lock) read_lock_instead(call, record);
   record.opens = !closed.empty() && !reads_lock;
   record.lacks_lock =
       record.opens && locks_.is_unavailable(node) && !shard_knowledge().finds_open(node, request.shard, request.key);
   if (record.runs_on()) call.deadline = call.latest = now + openings_.time_limit();
-  if (tokens_.enabled()) attach_token(*tokens_.use(now), call, record);  // not null: callers have checked `may_send`
+  if (tokens_.enabled()) {
+    const TokenCache::Usable& token = *tokens_.use(now);  // not null: callers have checked `may_send`
+    call.metadata.emplace_back(tokens_.metadata_key(), token.value);
+    record.token = token.generation;
+  }
   record.bytes = call.payload->size();
   record.deadline = call.deadline;
   record.latest = call.latest;
@@ -187,7 +191,7 @@ void Session::launch(Operation& op, std::size_t node, AttemptReason reason, Time
   op.route.on_sent(node);
   if (!reads_lock) return observer_.on_attempt(op, record, reason);
   op.in_flight.discount();
-  locks_.at(node).call = call.id;
+  locks_.on_first_read(node, call.id, now);
   op.set_reason(reason);
 }
 

@@ -28,10 +28,12 @@
 #include "core/environment.hpp"
 #include "core/estimates/capacity.hpp"
 #include "core/estimates/stall_clock.hpp"
+#include "core/openings/opening_locks.hpp"
 #include "core/openings/opening_wait.hpp"
 #include "core/operations/observer_feed.hpp"
 #include "core/operations/operations.hpp"
 #include "core/operations/retry_budget.hpp"
+#include "core/own_requests.hpp"
 #include "core/routing/calls.hpp"
 #include "core/routing/leader_search.hpp"
 #include "core/routing/router.hpp"
@@ -71,7 +73,7 @@ class Session {
   void set_nodes(const std::vector<std::string>& addresses, TimePoint now);
   /// See `ShardKnowledge::start_counting`.
   void count_shards() { topology_.shard_knowledge().start_counting(); }
-  /// The program will wait for the close, so its turns may open shards that it has not asked for.
+  /// The program will wait for the close, so the client may also open shards that no operation has asked for.
   void expect_program_to_stay() { locks_.expect_program_to_stay(); }
   /// The TLS settings have changed, which may end the outages.
   void on_new_tls_settings(TimePoint now) { outages_.on_new_tls_settings(now); }
@@ -252,7 +254,6 @@ class Session {
 
   // session_tokens.cpp: operations that wait for a token
   [[nodiscard]] bool may_send(const Operation& op, TimePoint now);
-  void attach_token(const TokenCache::Usable& token, Call& call, CallRecord& record) const;
   void await_token(Operation& op);
   void poll_token_cache(TimePoint now);
   void resume_token_waiters(TimePoint now);
@@ -292,21 +293,13 @@ class Session {
   // openings/session_lock.cpp: the lock that keeps other clients from opening shards at the same time
   void read_lock_instead(Call& call, CallRecord& record);
   void continue_after_lock_read(Operation& op, const CallRecord& call, TimePoint now);
-  void on_lock_answer(std::size_t index, OpeningLocks::Node& node, const OwnAnswer& answer, TimePoint now);
-  void learn_from_lock(std::size_t index, const OpeningLocks::Node& node, TimePoint now);
-  void warn_of_opening_without_lock(std::size_t index);
+  void execute(const LockStep& step, TimePoint now);
+  void learn_from_lock(std::size_t node, TimePoint now);
   void end_polls_that_need_lock(std::size_t node, TimePoint now);
-  void resume_lock_waiters(OpeningLocks::Node& node);
-  [[nodiscard]] bool try_resume_lock_waiter(std::size_t index, OpeningLocks::Node& node, TimePoint now);
-  void leave_read_for_turn(const Operation& op, TimePoint now);
-  [[nodiscard]] bool run_lock(std::size_t index, OpeningLocks::Node& node, std::optional<TimePoint>& wake,
-                              TimePoint now);
-  [[nodiscard]] bool try_continue_turn(std::size_t index, Turn& turn, TimePoint now);
+  void keep_waiting_for_lock(const Operation& op, TimePoint now);
 
   // session_own_requests.cpp: requests for the client's own keys
   [[nodiscard]] bool run_own_requests(TimePoint now);
-  [[nodiscard]] CallId send_own(std::size_t node, const OwnRequest& request, CallRecord::Own own, TimePoint now);
-  void start_delayed_writes(TimePoint now);
   void on_own_reply(Operation* op, const CallRecord& call, Reply& reply, TimePoint now);
   void on_lock_reply(Operation* op, const CallRecord& call, Reply& reply, TimePoint now);
   [[nodiscard]] bool has_own_work() const;
@@ -321,7 +314,6 @@ class Session {
   void search_shard_count(TimePoint now);
   [[nodiscard]] OpId add_background_read(std::uint64_t key, std::string payload, TimePoint now);
   void follow_shard_count(TimePoint now);
-  [[nodiscard]] std::uint32_t lane_count() const;
   void move_operations(TimePoint now);
   void move_to_new_shard(Operation& op, TimePoint now);
   void leave_former_lane(Operation& op, const Place& former, TimePoint now);
@@ -384,13 +376,6 @@ class Session {
   void assert_progress(TimePoint now);
   [[nodiscard]] bool will_continue(const Operation& op);
 
-  /// A write of an own key that keeps its distance from the user's last write.
-  struct DelayedWrite {
-    Call call;
-    std::uint32_t lane = 0;
-    TimePoint at{};
-    CallId follows{};  // a large write, whose answer it awaits until `at`
-  };
   struct Closing {
     bool begun = false;
     bool has_grace_ended = false;
@@ -420,6 +405,7 @@ class Session {
   Capacity capacity_;
   StallClock stalls_;
   WritePipeline writes_;
+  OwnRequests own_requests_{env_, topology_.cluster(), tokens_, calls_, openings_, writes_};
   MeasuredOffsets offsets_;
   Confirmer confirmer_;
   LeaderSearch search_;
@@ -427,10 +413,7 @@ class Session {
   Sleeps sleeps_{env_};
   RetryBudget budget_;
   Closing closing_;
-  TimerId own_requests_timer_;
-  std::vector<DelayedWrite> delayed_writes_;
-  std::optional<TimePoint> own_requests_due_;               // when that timer fires
-  std::vector<OpId> reads_for_turn_;                        // see `leave_read_for_turn`; some may have ended
+  std::vector<OpId> reads_for_lock_;                        // see `keep_waiting_for_lock`; some may have ended
   std::uint64_t own_reads_ = 0;                             // so far
   OpId search_read_{};                                      // the latest read of the search for the number of shards
   std::uint32_t total_shards_ = shard_knowledge().total();  // under which the operations have their shards

@@ -49,12 +49,9 @@ void Session::on_view(WatchId id, wire::LeaderView view, TimePoint now) {
   after_view(now);
   streams_.on_view(*node, now);
   update_readiness(now);
-  // The lock needs the epoch before the first operation, which would otherwise wait for the next view.
-  if (OpeningLocks::Node* const locked = locks_.is_used() ? &locks_.at(*node) : locks_.find(*node)) {
-    locked->lock.on_view(epoch, now);
-    learn_from_lock(*node, *locked, now);  // The first view of a stream may have discarded the record.
-    resume_lock_waiters(*locked);          // The view may list their shards.
-  }
+  const std::set<OpId> waiters = locks_.on_view(*node, epoch, now);
+  learn_from_lock(*node, now);  // The first view of a stream may have discarded the record.
+  for (const OpId waiter : waiters) resume_opening_waiter(waiter);
   search_shard_count(now);
   run(now);
 }
@@ -93,8 +90,7 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
     on_possible_restart(*node, now);
   if (end.status == grpc_status::unauthenticated) {
     // Operations that wait for a read of the lock have not tried the token. Each stream would refuse it before they do.
-    const OpeningLocks::Node* const of_lock = locks_.find(*node);
-    const bool is_untried = of_lock != nullptr && (of_lock->call != CallId{} || !of_lock->waiters.empty());
+    const bool is_untried = locks_.has_request(*node) || locks_.has_waiters(*node);
     tokens_.on_refused(streams_.token(*node), *node, now, env_.random.unit(), is_untried);
     readiness_.on_refused(*node);
   }
@@ -123,12 +119,9 @@ void Session::on_no_views(std::size_t node) { topology_.shard_knowledge().on_no_
 void Session::on_possible_restart(std::size_t node, TimePoint now) {
   topology_.on_possible_restart(node, now);
   offsets_.on_possible_restart(node);
-  if (OpeningLocks::Node* const locked = locks_.find(node)) {
-    locked->lock.on_possible_restart();
-    locked->turn.on_possible_restart();
-    // A stream that stays silent is replaced every few seconds, and operations must not wait for a view each time.
-    if (!streams_.is(node, ConnectionState::silent)) locked->lock.on_lost_connection();
-  }
+  // A stream that stays silent is replaced every few seconds, and operations must not wait for a view each time.
+  const bool has_lost_connection = !streams_.is(node, ConnectionState::silent);
+  locks_.on_possible_restart(node, has_lost_connection);
 }
 
 void Session::set_nodes(const std::vector<std::string>& addresses, TimePoint now) {
@@ -150,7 +143,7 @@ void Session::on_cluster_change(const ClusterChanges& changes, TimePoint now) {
     streams_.remove(node);
     lockouts_.forget(node);
     outages_.erase(node);
-    if (auto locked = locks_.nodes().extract(node)) resume_lock_waiters(locked.mapped());
+    for (const OpId waiter : locks_.on_removed(node)) resume_opening_waiter(waiter);
   }
   for (const std::size_t node : changes.added) {
     add_stream(node, now);

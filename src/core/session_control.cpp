@@ -17,7 +17,7 @@ Session::Session(const ClientOptions& options, std::uint64_t seed, LoopFacts loo
       operations_(shard_knowledge().total(), env_.out, &env_.memory),
       calls_(env_, topology_.cluster().index_count()),
       openings_(env_, shard_knowledge()),
-      locks_(env_, topology_.cluster(), openings_, own_keys),
+      locks_(env_, topology_.cluster(), operations_, openings_, own_keys),
       router_(env_, topology_.cluster(), calls_, openings_, locks_),
       capacity_(options.limits),
       writes_(options.writes, env_.timers, capacity_, &env_.memory),
@@ -163,10 +163,11 @@ void Session::schedule_end_of_grace(TimePoint at) {
 void Session::end_grace(TimePoint now) {
   env_.timers.cancel(closing_.timer);
   closing_.has_grace_ended = true;
+  locks_.stop();
   for (const OpId id : operations_.ids()) fail(id, ErrorCode::closed, "the client was closed", now);
 }
 
-/// The streams go on until the end, because writes, turns and the wait for openings need their views.
+/// The streams go on until the end, because writes, the lock and the wait for openings need their views.
 bool Session::try_continue_close(TimePoint now) {
   if (is_grace_needless()) {
     end_grace(now);

@@ -83,7 +83,7 @@ ErrorFacts Session::facts_of(const Operation& op, Ending ending, const Verdict& 
     facts.opening_node = cluster.address(*node);
     facts.awaits_shard_count =
         shard_knowledge().has_uncertain_openings() && has_only_recent_openings(*node, op.request());
-    if (router_.waits_for_lock(op, *node, now))
+    if (locks_.must_wait(op, *node, now))
       facts.lock =
           locks_.leaves_to_others(*node, op.request().key) ? ErrorFacts::Lock::denied : ErrorFacts::Lock::awaited;
   }
@@ -162,7 +162,7 @@ void Session::interrupt(Operation& op, Ending ending, const Verdict& verdict, Ti
   const Duration late = out_of_time ? now - std::max(op.request().deadline, op.request().submitted) : Duration{0};
   const bool answer_is_late = out_of_time && late < noticeable_delay;
   const ErrorFacts facts = facts_of(op, ending, verdict, late, now);
-  if (out_of_time) leave_read_for_turn(op, now);
+  if (out_of_time) keep_waiting_for_lock(op, now);
   finish_with_error(op, facts, now);
   if (!answer_is_late) return;  // if the loop was blocked, the node may have answered in time
   for (const CallRecord& call : unanswered) {

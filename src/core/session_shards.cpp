@@ -75,15 +75,10 @@ void Session::locate(Request& request, TimePoint now) const {
   request.shard = shard;
 }
 
-std::uint32_t Session::lane_count() const {
-  const std::optional<ShardRange> range = leader_table().queueing_range();
-  return range ? range->least : total_shards_;
-}
-
 /// Gives all operations their new shards and lanes. All writes of a key move together. The one that may be at the
 /// server takes the key's new place first, and the others queue behind it in their order.
 void Session::move_operations(TimePoint now) {
-  const std::uint32_t lanes = lane_count();
+  const std::uint32_t lanes = cluster_state().lane_count();
   // Without views the count is never found, so all queued writes queue again, in the order that the options give them.
   const bool relies_on_options = !leader_table().queueing_range() && shard_knowledge().is_count_unknown();
   writes_.set_shards_with_lane(shard_knowledge().shards_with_own_queue());

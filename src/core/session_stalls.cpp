@@ -19,8 +19,8 @@ void Session::check_stalls(const TrafficSource& traffic_of, TimePoint now) {
     if (const std::size_t node = calls_.at(id).node; streams_.is(node, ConnectionState::connected))
       working.insert(node);
   }
-  for (const auto& [node, locked] : locks_.nodes()) {
-    if (!locked.waiters.empty() && streams_.is(node, ConnectionState::connected)) working.insert(node);
+  for (std::size_t node = 0; node < cluster.index_count(); ++node) {
+    if (locks_.has_waiters(node) && streams_.is(node, ConnectionState::connected)) working.insert(node);
   }
   // An opening delays the node's other shards too, because it blocks one of the server's few threads.
   std::set<std::uint32_t> excused;

@@ -10,11 +10,6 @@ bool Session::may_send(const Operation& op, TimePoint now) {
   return !tokens_.enabled() || tokens_.use(now, op.retries.refused_token()) != nullptr;
 }
 
-void Session::attach_token(const TokenCache::Usable& token, Call& call, CallRecord& record) const {
-  call.metadata.emplace_back(tokens_.metadata_key(), token.value);
-  record.token = token.generation;
-}
-
 void Session::await_token(Operation& op) {
   // The pending reply continues the operation.
   if (op.in_flight.any()) return;
@@ -34,7 +29,7 @@ void Session::poll_token_cache(TimePoint now) {
 void Session::on_token(AskId id, tl::expected<Token, std::string> answer, TimePoint now) {
   const TokenCache::Step step = tokens_.on_answer(id, std::move(answer), now, env_.random.unit());
   if (step == TokenCache::Step::renewed) {
-    for (auto& [index, node] : locks_.nodes()) node.lock.forget_failed_reads();
+    locks_.on_new_token();
     resume_token_waiters(now);
   }
   if (step == TokenCache::Step::failed) fail_token_waiters(now);

@@ -82,7 +82,7 @@ unit_test_files = files(
   '../core/confirm/measured_offsets_test.cpp',
   '../core/openings/lock_value_test.cpp',
   '../core/openings/opening_lock_test.cpp',
-  '../core/openings/turn_test.cpp',
+  '../core/openings/shard_opener_test.cpp',
   '../core/operations/status_policy_test.cpp',
   '../core/cluster/streams_test.cpp',
   '../core/timer_queue_test.cpp',

@@ -174,6 +174,11 @@ class ClusterState {
   /// The addresses of the nodes that are present.
   [[nodiscard]] std::vector<std::string> addresses() const;
   [[nodiscard]] const LeaderTable& leader_table() const { return table_; }
+  /// The number of queues for writes. It is less than the number of shards while that is unknown.
+  [[nodiscard]] std::uint32_t lane_count() const {
+    const std::optional<ShardRange> range = table_.queueing_range();
+    return range ? range->least : shard_knowledge_.total();
+  }
   /// Lets all threads queue writes as `ShardKnowledge::queueing_range` now says. True if that has changed.
   bool publish_queueing_range() { return table_.set_queueing_range(shard_knowledge_.queueing_range()); }
   /// A node by its address, or by an id such as "node0" or "node0-shard17"; -1 if there is none.

@@ -23,7 +23,7 @@ void Session::await_opening(Operation& op, std::size_t node, TimePoint now) {
       openings_.wait(op.id(), each, shard_knowledge().may_open(each, op.shard(), op.request().key));
     }
   }
-  if (router_.waits_for_lock(op, node, now)) locks_.at(node).waiters.insert(op.id());
+  if (locks_.must_wait(op, node, now)) locks_.add_waiter(node, op.id());
   pause(op, now + env_.options.retry.attempt_timeout, Waits::opening);
 }
 
@@ -33,13 +33,13 @@ void Session::await_opening(Operation& op, std::size_t node, TimePoint now) {
 void Session::end_opening(const Reply& reply, const CallRecord& call, TimePoint now) {
   const Verdict verdict = reply.status == 0 ? Verdict{} : classify(reply, call.method, call.role);
   const bool is_turned_away = reply.sent == Sent::not_sent || (verdict.node_answered && !comes_from_shard(verdict));
-  if (call.lacks_lock && !is_turned_away) warn_of_opening_without_lock(call.node);
+  if (call.lacks_lock && !is_turned_away) locks_.on_opening_without_lock(call.node);
   // A node that names another leader has not just opened the shard for itself.
   if (verdict.leader.empty()) {
     const bool writes = effect_of(call.method) == Effect::write;
     topology_.shard_knowledge().on_opening_end(call.node, {call.key, call.started, writes, reply.status == 0}, now);
   }
-  if (OpeningLocks::Node* const node = locks_.find(call.node)) node->turn.on_opening_end(call.started, now);
+  locks_.on_opening_end(call.node, call.started, now);
   std::set<OpId> waiters = openings_.end(reply.id);
   if (!shard_knowledge().has_uncertain_openings()) return resume_opening_waiters(call.shard, std::move(waiters));
   for (const OpId waiter : waiters) resume_opening_waiter(waiter);

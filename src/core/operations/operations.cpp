@@ -26,6 +26,11 @@ Operation* Operations::find(OpId id) {
   return found == operations_.end() ? nullptr : &found->second;
 }
 
+const Operation* Operations::find(OpId id) const {
+  const auto found = operations_.find(id);
+  return found == operations_.end() ? nullptr : &found->second;
+}
+
 Operation& Operations::at(OpId id) {
   const auto found = operations_.find(id);
   NORIKV_ASSERT(found != operations_.end());

@@ -20,6 +20,7 @@ class Operations {
 
   Operation& add(Request&& request, Callback&& callback);
   [[nodiscard]] Operation* find(OpId id);
+  [[nodiscard]] const Operation* find(OpId id) const;
   /// Requires that the operation has not ended.
   [[nodiscard]] Operation& at(OpId id);
   using Taken = std::pmr::unordered_map<OpId, Operation>::node_type;

@@ -51,7 +51,7 @@ struct CallRecord {
   bool has_level_text = false;  ///< The user has given the name of its consistency level.
   TimerId cancel_timer{};       ///< See `Calls::abandon`.
   /// Which of the client's own keys it is for. A read of the lock can stand in for an operation's read.
-  enum class Own : std::uint8_t { none, lock, turn, offset };
+  enum class Own : std::uint8_t { none, lock, opener, offset };
   Own own = Own::none;
   OpId corrected_by{};   ///< The operation that has gone on to correct this write, and still needs its answer.
   bool settles = false;  ///< Whatever its answer, another write of its operation may still be applied.

@@ -46,14 +46,7 @@ class Router {
   /// the lock.
   [[nodiscard]] bool must_wait(const Operation& op, std::size_t node, TimePoint now) const {
     return (is_of_key(op.method()) && openings_.precede(node, op.shard(), op.request().key)) ||
-           waits_for_lock(op, node, now);
-  }
-  /// Whether that request needs the lock. The operation then waits, unless it can make the first read of the lock.
-  [[nodiscard]] bool needs_lock(const Operation& op, std::size_t node, TimePoint now) const {
-    return is_of_key(op.method()) && locks_.forbid(node, op.shard(), op.request().key, now);
-  }
-  [[nodiscard]] bool waits_for_lock(const Operation& op, std::size_t node, TimePoint now) const {
-    return needs_lock(op, node, now) && !(op.stage_effect() == Effect::read && locks_.awaits_first_read(node));
+           locks_.must_wait(op, node, now);
   }
   /// False if the node already has a request of the operation, is opening its shard, is full, or its pushback time has
   /// not elapsed.

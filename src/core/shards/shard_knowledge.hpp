@@ -42,8 +42,9 @@ class ShardKnowledge {
 
   /// For `find_total_shards`: searches without waiting for other requests, and takes each address for one node.
   void start_counting() { is_counting_ = true; }
-  /// Searches until the number is proven, whatever the user has given. Returns whether that is new.
-  [[nodiscard]] bool start_search() { return !std::exchange(is_search_wanted_, true); }
+  /// Searches until the number is proven, whatever the user has given.
+  void start_search() { is_search_wanted_ = true; }
+  [[nodiscard]] bool is_search_wanted() const { return is_search_wanted_; }
 
   // Evidence. `shard` is the key's shard under `total`.
   /// `is_one_node`: the client dials all live nodes of the view, so the address is not that of a balancer.

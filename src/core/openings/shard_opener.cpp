@@ -1,4 +1,4 @@
-#include "core/openings/turn.hpp"
+#include "core/openings/shard_opener.hpp"
 
 #include <algorithm>
 
@@ -21,7 +21,7 @@ constexpr std::size_t most_at_once = server::max_openings / 4;
 
 }  // namespace
 
-void Turn::update(const Situation& situation, TimePoint now) {
+void ShardOpener::update(const Situation& situation, TimePoint now) {
   if (situation.holds_lock && (!is_held_ || !progress_.held_since)) {
     if (progress_.has_failed) progress_ = {};
     progress_.held_since = now;
@@ -32,7 +32,7 @@ void Turn::update(const Situation& situation, TimePoint now) {
   idle_since_ = situation.has_operations ? std::nullopt : std::optional{idle_since_.value_or(now)};
 }
 
-std::optional<TimePoint> Turn::next_deadline(TimePoint now) const {
+std::optional<TimePoint> ShardOpener::next_deadline(TimePoint now) const {
   if (!is_held_ || !has_begun()) return now < progress_.resumes_at ? std::optional{progress_.resumes_at} : std::nullopt;
   std::optional<TimePoint> next;
   for (const TimePoint at : {progress_.resumes_at, *progress_.held_since + longest_time, lingers_until(), slow_at()}) {
@@ -43,7 +43,7 @@ std::optional<TimePoint> Turn::next_deadline(TimePoint now) const {
 
 // --- the keys ---
 
-std::optional<std::string> Turn::take_key(TimePoint now) {
+std::optional<std::string> ShardOpener::take_key(TimePoint now) {
   // Reads of open shards are no openings, but those that a failed turn has left unanswered must not pile up.
   if (!has_keys(now) || reads_in_flight_ >= most_shards_to_open) return std::nullopt;
   const std::uint32_t to_check = shard_to_check();
@@ -66,7 +66,7 @@ std::optional<std::string> Turn::take_key(TimePoint now) {
   return key;
 }
 
-void Turn::on_answer(std::uint64_t key, std::optional<OwnAnswer::Status> status) {
+void ShardOpener::on_answer(std::uint64_t key, std::optional<OwnAnswer::Status> status) {
   --reads_in_flight_;
   if (!status || status == OwnAnswer::Status::ok) return;
   const std::uint32_t shard = jump_hash(key, ShardSearch::max_shards);
@@ -76,7 +76,7 @@ void Turn::on_answer(std::uint64_t key, std::optional<OwnAnswer::Status> status)
     progress_.highest_refused = std::max(progress_.highest_refused, shard);
 }
 
-void Turn::on_opening_end(TimePoint sent, TimePoint now) {
+void ShardOpener::on_opening_end(TimePoint sent, TimePoint now) {
   last_opening_end_ = now;
   if (!is_held_ || !has_begun()) return;
   // One at a time, the remaining shards can take longer than others wait for the lock.
@@ -84,38 +84,38 @@ void Turn::on_opening_end(TimePoint sent, TimePoint now) {
   if (now - sent >= longest_opening() || has_had_its_time) progress_.resumes_at = now + pause_after_replay;
 }
 
-bool Turn::keeps_to_own_shards() const {
+bool ShardOpener::keeps_to_own_shards() const {
   return !program_.stays && !is_old_ && shards_.record_of(node_) > progress_.highest_refused;
 }
 
-std::uint32_t Turn::shard_to_check() const {
+std::uint32_t ShardOpener::shard_to_check() const {
   if (shards_.proof_of(node_)) return 0;
   if (is_large() || keeps_to_own_shards()) return number().value_or(0);
   return std::min(number().value_or(most_shards_to_open), most_shards_to_open);
 }
 
-std::uint32_t Turn::shards_to_open() const {
+std::uint32_t ShardOpener::shards_to_open() const {
   const std::uint32_t shards = number().value_or(most_shards_to_open);
   return is_large() || shards > most_shards_to_open || keeps_to_own_shards() ? 0 : shards;
 }
 
-bool Turn::has_shards_to_open() const {
+bool ShardOpener::has_shards_to_open() const {
   return !shards_.lists_all_recorded(node_) && progress_.next_shard < shards_to_open();
 }
 
-bool Turn::can_go_on(TimePoint now) const {
+bool ShardOpener::can_go_on(TimePoint now) const {
   return progress_.held_since && shards_.has_view(node_) && !progress_.has_failed && now >= progress_.resumes_at;
 }
 
-bool Turn::has_keys(TimePoint now) const {
+bool ShardOpener::has_keys(TimePoint now) const {
   return can_go_on(now) && (shard_to_check() > progress_.checked || has_shards_to_open());
 }
 
 // --- the number of shards ---
 
-std::uint32_t Turn::highest() const { return std::max(shards_.highest_listed(node_), progress_.highest_refused); }
+std::uint32_t ShardOpener::highest() const { return std::max(shards_.highest_listed(node_), progress_.highest_refused); }
 
-std::optional<std::uint32_t> Turn::number() const {
+std::optional<std::uint32_t> ShardOpener::number() const {
   if (const std::optional<std::uint32_t> proven = shards_.proof_of(node_)) return proven;
   const std::optional<std::uint32_t> recorded = shards_.record_of(node_);
   return recorded > progress_.highest_refused ? recorded : std::nullopt;
@@ -123,13 +123,13 @@ std::optional<std::uint32_t> Turn::number() const {
 
 /// A record is too large unless its last shard exists. That would be costly to check on a large server, where it only
 /// makes clients take the lock more often.
-bool Turn::awaits_proof(TimePoint now) const {
+bool ShardOpener::awaits_proof(TimePoint now) const {
   if (!can_go_on(now) || !shards_.can_prove(node_) || keeps_to_own_shards()) return false;
   const std::optional<std::uint32_t> shards = number();
   return !shards || highest() < std::min(*shards - 1, most_shards_to_open);
 }
 
-bool Turn::owes_record() const {
+bool ShardOpener::owes_record() const {
   const std::optional<std::uint32_t> proven = shards_.proof_of(node_);
   const std::optional<std::uint32_t> stored = shards_.stored_in_lock(node_);
   return proven && proven != stored && (stored || progress_.held_since);
@@ -137,7 +137,7 @@ bool Turn::owes_record() const {
 
 // --- the time with the lock ---
 
-bool Turn::wants_lock(TimePoint now) const {
+bool ShardOpener::wants_lock(TimePoint now) const {
   if (has_keys(now)) return true;
   // Short programs may have opened all that a service needs, and nothing for a reader that may not write.
   if (!has_begun() && is_old_ && shards_.has_view(node_) && shards_.record_of(node_) && has_shards_to_open())
@@ -147,23 +147,23 @@ bool Turn::wants_lock(TimePoint now) const {
 }
 
 /// A slow opening keeps the lock anyway, so nobody would gain if the client held back its others.
-bool Turn::is_over(TimePoint now) const {
+bool ShardOpener::is_over(TimePoint now) const {
   return is_held_ && progress_.held_since && now >= *progress_.held_since + longest_time && !has_keys(now) &&
          !has_slow_opening(now);
 }
 
 /// The next operation may need another shard, unless the turn opens all of them.
-TimePoint Turn::lingers_until() const {
+TimePoint ShardOpener::lingers_until() const {
   if (shards_.has_view(node_) && shards_to_open() > 0) return {};
   return std::min(last_opening_end_ + linger, idle_since_ ? *idle_since_ + longest_idle_time : TimePoint::max());
 }
 
-TimePoint Turn::slow_at() const {
+TimePoint ShardOpener::slow_at() const {
   const std::optional<TimePoint> oldest = openings_.oldest(node_);
   return oldest ? std::max(*oldest, last_opening_end_) + longest_opening() : TimePoint::max();
 }
 
 /// A new shard opens in less time. Without a record all later programs gain from this turn, so it is more patient.
-Duration Turn::longest_opening() const { return std::chrono::milliseconds{number() ? 500 : 1500}; }
+Duration ShardOpener::longest_opening() const { return std::chrono::milliseconds{number() ? 500 : 1500}; }
 
 }  // namespace norikv::core

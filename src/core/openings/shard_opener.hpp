@@ -21,7 +21,7 @@ namespace norikv::core {
 ///    With a record, only a program that will stay does so, because one that exits would cancel their replays.
 /// 4. Unless the record is right, it waits for the views that prove the number. A larger server needs a search for
 ///    that.
-class Turn {
+class ShardOpener {
  public:
   static constexpr std::uint32_t most_shards_to_open = 32;
   /// After this time the holder lets others have the lock, so that they get it within their timeouts.
@@ -33,7 +33,7 @@ class Turn {
     bool stays = false;  ///< It is known to wait for its client's close.
     TimePoint old_at = TimePoint::max();
   };
-  Turn(const ShardKnowledge& shards, const Openings& openings, const Program& program, std::size_t node)
+  ShardOpener(const ShardKnowledge& shards, const Openings& openings, const Program& program, std::size_t node)
       : shards_(shards), openings_(openings), program_(program), node_(node) {}
 
   struct Situation {
