@@ -4,10 +4,12 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "../tests/support/own_key_server.hpp"
 #include "core/session.hpp"
 #include "norikv.pb.h"
 
@@ -53,7 +55,7 @@ inline void take_view(core::ClusterState& cluster, std::size_t node, wire::Leade
 class SessionDriver {
  public:
   SessionDriver(const ClientOptions& options, wire::Method method, const std::string& request, std::string reply)
-      : session_(options, 1, {}, core::OwnKeys::unused),
+      : session_(options, 1),
         shards_(options.total_shards.value()),
         method_(method),
         payload_(std::make_shared<const std::string>(request)),
@@ -104,12 +106,21 @@ class SessionDriver {
 
  private:
   void take_calls() {
+    std::vector<core::Reply> own_replies;
     for (const core::Action& action : session_.take_actions()) {
-      if (const auto* call = std::get_if<core::Call>(&action)) on_wire_.push_back(call->id);
+      const auto* const call = std::get_if<core::Call>(&action);
+      if (call == nullptr) continue;
+      if (std::optional<core::Reply> own = call->payload == payload_ ? std::nullopt : own_keys_.answer(*call))
+        own_replies.push_back(std::move(*own));
+      else
+        on_wire_.push_back(call->id);
     }
+    for (core::Reply& reply : own_replies) session_.on_reply(std::move(reply), now_);
+    if (!own_replies.empty()) take_calls();
   }
 
   core::Session session_;
+  test::OwnKeyServer own_keys_;
   const std::uint32_t shards_;
   const wire::Method method_;
   const wire::Payload payload_;

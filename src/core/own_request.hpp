@@ -11,10 +11,6 @@
 
 namespace norikv::core {
 
-/// Whether a session uses keys of its own: the lock for openings, and those that measure offsets. Every client does.
-/// Tests that script or judge each request of an operation do not.
-enum class OwnKeys : bool { unused, used };
-
 /// A request for one of the client's own keys. It belongs to no operation, and goes to one node, once.
 struct OwnRequest {
   wire::Method method = wire::Method::get;

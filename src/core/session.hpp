@@ -56,7 +56,7 @@ struct LoopFacts {
 /// hold the waiting operations and report which can continue; they never call the session.
 class Session {
  public:
-  Session(const ClientOptions& options, std::uint64_t seed, LoopFacts loop = {}, OwnKeys own_keys = OwnKeys::used);
+  Session(const ClientOptions& options, std::uint64_t seed, LoopFacts loop = {});
 
   // Inputs. `now` is the only source of time, and must never decrease.
   void start(TimePoint now);

@@ -7,7 +7,7 @@
 // The session as a whole: start, timers, close, and queries.
 namespace norikv::core {
 
-Session::Session(const ClientOptions& options, std::uint64_t seed, LoopFacts loop, OwnKeys own_keys)
+Session::Session(const ClientOptions& options, std::uint64_t seed, LoopFacts loop)
     : env_(options, seed),
       has_own_thread_(loop.has_own_thread),
       tokens_(options.tokens),
@@ -17,11 +17,11 @@ Session::Session(const ClientOptions& options, std::uint64_t seed, LoopFacts loo
       operations_(shard_knowledge().total(), env_.out, &env_.memory),
       calls_(env_, topology_.cluster().index_count()),
       openings_(env_, shard_knowledge()),
-      locks_(env_, topology_.cluster(), operations_, openings_, own_keys),
+      locks_(env_, topology_.cluster(), operations_, openings_),
       router_(env_, topology_.cluster(), calls_, openings_, locks_),
       capacity_(options.limits),
       writes_(options.writes, env_.timers, capacity_, &env_.memory),
-      offsets_(shard_knowledge(), env_.random, own_keys),
+      offsets_(shard_knowledge(), env_.random),
       confirmer_(env_, shard_knowledge(), offsets_, topology_.cluster().index_count()),
       readiness_(env_),
       budget_(options.retry.budget) {

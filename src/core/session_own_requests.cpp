@@ -16,7 +16,8 @@ bool Session::run_own_requests(TimePoint now) {
       return true;
     }
     while (const std::optional<MeasuredOffsets::Due> due = offsets_.take_due(wake, now))
-      offsets_.on_sent(due->place, own_requests_.send(due->place.node, due->request, CallRecord::Own::offset, now), now);
+      offsets_.on_sent(due->place, own_requests_.send(due->place.node, due->request, CallRecord::Own::offset, now),
+                       now);
   }
   own_requests_.set_timer(wake);
   return false;

@@ -299,9 +299,10 @@ class Headers(unittest.TestCase):
         """when_all and when_any compile without exceptions"""
         source = """#include <norikv/coro.hpp>
             using namespace norikv;
+            coro::Task<> work();
             coro::Task<> f(Client& c, std::vector<coro::Task<>> some, std::vector<coro::Task<int>> others) {
               co_await coro::when_all(c, std::move(some));
-              (void)co_await coro::when_all(c, coro::when_any(c, coro::get(c, "key"), f(c, {}, {})), coro::when_any(c, std::move(others)));
+              (void)co_await coro::when_all(c, coro::when_any(c, coro::get(c, "key"), work()), coro::when_any(c, std::move(others)));
             }"""
         for compiler in filter(shutil.which, ("c++", "clang++-22")):
             self.assertEqual(compile_alone(compiler, source).stderr, "")

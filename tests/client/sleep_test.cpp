@@ -60,10 +60,11 @@ TEMPLATE_TEST_CASE("A sleep for the longest time of a unit lasts until the close
   Endings endings;
   coro::spawn(
       [&]() -> coro::Task<> { endings.push_back(ended(co_await coro::sleep(guest.client(), TestType::max()))); });
-  coro::spawn(sleep_for(guest.client(), 1ms, endings));
-  REQUIRE(guest.loop().run_until([&] { return !endings.empty(); }));
+  const ReadyOutcome shorter;
+  guest->sleep(1ms, shorter.callback());
+  REQUIRE(guest.wait(shorter));
   REQUIRE(guest.close());
-  CHECK(endings == Endings{"ok", "closed"});
+  CHECK(endings == Endings{"closed"});
 }
 
 TEST_CASE("A sleep fails when the client closes, without using up the grace period") {

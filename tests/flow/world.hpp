@@ -51,7 +51,7 @@ class World : private test::Driver::Host {
 
   const ClientOptions options;
   TimePoint now{1h};
-  core::Session session{options, 1, {}, core::OwnKeys::unused};
+  core::Session session{options, 1};
   flow::Admission admission{options.limits, session.leader_table(), 1};
   flow::Flow flow{options, session, admission, [this] { return now; }, [this](const auto&) { return traffic(); }};
 
@@ -61,6 +61,7 @@ class World : private test::Driver::Host {
   bool orders_by_key = true;
   Duration tick{0};  ///< The least time between two turns.
   std::map<std::string, std::string> stored;
+  test::OwnKeyServer own_keys;
   std::size_t requests = 0, max_in_flight = 0;
   Duration slowest_request{}, longest_turn{};
 
@@ -193,6 +194,8 @@ class World : private test::Driver::Host {
   }
 
   void send(const core::Call& call) {
+    if (std::optional<core::Reply> own = own_keys.answer(call))
+      return driver_.post([this, reply = std::move(*own)]() mutable { session.on_reply(std::move(reply), now); });
     v1::PutRequest message;  // a get has its key in the same field
     (void)message.ParseFromString(*call.payload);
     const Seen seen{call.method, message.key(), message.value(), shard_of(message.key())};

@@ -10,7 +10,6 @@
 #include <norikv/options.hpp>
 #include <norikv/testing/cluster.hpp>
 
-#include "core/own_request.hpp"
 #include "util/random.hpp"
 
 namespace norikv::simulation {
@@ -94,8 +93,9 @@ struct Scenario {
   testing::ClusterConfig cluster;
   ClientOptions options;
   bool from_url = false;  ///< The options are those of a URL, with or without a hint at the number of shards.
-  core::OwnKeys own_keys = core::OwnKeys::used;  ///< Of a client with a `FlowHost`.
-  bool may_write = true;                         ///< Otherwise a proxy denies the client's writes.
+  /// A proxy gives the client a lock of its own, which answers at once, and denies its measurements of offsets.
+  bool has_private_own_keys = false;
+  bool may_write = true;        ///< Otherwise a proxy denies the client's writes.
   bool stays = false;           ///< The program tells its client that it will wait for the close, as the command does.
   bool awaits_openings = true;  ///< Of a program in the shared scenario, when it closes its client.
   Faults faults;

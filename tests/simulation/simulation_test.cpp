@@ -69,7 +69,7 @@ TEST_CASE("A service keeps its load bounded, recovers and makes progress in each
   }
 }
 
-TEST_CASE("Programs that share a server open no shard twice, get their turns and lose no increment") {
+TEST_CASE("Programs that share a server open no shard twice, each get the lock and lose no increment") {
   for (std::uint64_t seed = 1; seed <= 700; ++seed) {
     const Report report = run_shared_seed(seed);
     if (report.violation)
@@ -77,10 +77,10 @@ TEST_CASE("Programs that share a server open no shard twice, get their turns and
   }
 }
 
-TEST_CASE("Without their own keys such programs open shards twice and lose increments") {
+TEST_CASE("Without a shared lock and measured offsets such programs open shards twice and lose increments") {
   std::map<std::string, int> violations;
   for (std::uint64_t seed = 1; seed <= 140; ++seed) {
-    const Report report = run_shared_seed(seed, Tracing::off, SharedDefect::no_own_keys);
+    const Report report = run_shared_seed(seed, Tracing::off, SharedDefect::private_own_keys);
     if (report.violation) ++violations[report.violation->check];
   }
   // Of these seeds, 60 have a crowd and 20 a counter.

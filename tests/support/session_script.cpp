@@ -364,6 +364,12 @@ void Script::settle() {
   if (std::exchange(settling_, true)) return;  // re-entered from a callback: the outer loop continues
   for (;;) {
     for (core::Action& action : session_.take_actions()) execute(std::move(action));
+    if (!own_replies_.empty()) {
+      core::Reply reply = std::move(own_replies_.front());
+      own_replies_.pop_front();
+      session_.on_reply(std::move(reply), now_);
+      continue;
+    }
     if (session_.deliveries().empty()) break;
     core::Delivery delivery = std::move(session_.deliveries().front());
     session_.deliveries().pop_front();
@@ -428,6 +434,8 @@ std::string Script::level_of(const core::Call& call) {
 
 void Script::execute(core::Action action) {
   if (auto* call = std::get_if<core::Call>(&action)) {
+    if (std::optional<core::Reply> reply = own_keys ? own_keys->answer(*call) : std::nullopt)
+      return own_replies_.push_back(std::move(*reply));
     OnWire entry;
     entry.id = call->id;
     entry.method = call->method;
@@ -460,6 +468,7 @@ void Script::execute(core::Action action) {
     REQUIRE(streams_.emplace(node, watch->id).second);  // one stream per node
     stream_tokens_[node] = watch->metadata.empty() ? "" : watch->metadata.front().second;
   } else if (auto* cancelled_call = std::get_if<core::CancelCall>(&action)) {
+    if (std::ranges::contains(own_replies_, cancelled_call->id, &core::Reply::id)) return;
     OnWire& request = on_wire_.at(cancelled_call->id);
     REQUIRE(!std::exchange(request.cancelled, true));
     request.seen = true;  // tests need not expect a cancelled request

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -11,6 +12,7 @@
 #include "core/session.hpp"
 #include "support/assertions.hpp"
 #include "support/catch.hpp"
+#include "support/own_key_server.hpp"
 #include "support/write_modes.hpp"
 
 // Drives a `core::Session` step by step, without sockets or threads, on a clock that only the script advances.
@@ -216,9 +218,8 @@ class Readiness {
 /// A session whose users, servers and clock are controlled by the test.
 class Script {
  public:
-  explicit Script(ClientOptions options, std::uint64_t seed = 1, core::OwnKeys own_keys = core::OwnKeys::unused)
-      : options_(options),
-        session_(options, seed, {.time_in_repeated_turns = [this](TimePoint) { return repeated; }}, own_keys) {
+  explicit Script(ClientOptions options, std::uint64_t seed = 1)
+      : options_(options), session_(options, seed, {.time_in_repeated_turns = [this](TimePoint) { return repeated; }}) {
     session_.start(now_);
     settle();
   }
@@ -266,6 +267,8 @@ class Script {
   [[nodiscard]] bool cancelled(const OnWire& request) const { return on_wire_.at(request.id).cancelled; }
   /// The requests that have no answer yet, oldest first.
   [[nodiscard]] std::vector<OnWire> unanswered() const;
+  /// Answers the requests for the client's own keys, which the test then does not see. A test of those resets it.
+  std::optional<OwnKeyServer> own_keys{std::in_place};
 
   // Connections.
   void begin_outage(std::size_t node) {
@@ -350,6 +353,7 @@ class Script {
   bool settling_ = false;
   std::vector<Submitted> submitted_;  // by id, from 1
   std::map<core::CallId, OnWire> on_wire_;
+  std::deque<core::Reply> own_replies_;
   std::map<std::size_t, core::WatchId> streams_;
   std::map<std::size_t, std::string> stream_tokens_;
   std::vector<core::WatchId> cancelled_streams_;

@@ -16,8 +16,7 @@ namespace norikv::core {
 /// key's shard. It keeps one `OffsetMeasurement` for each shard, which all writes share. Pure.
 class MeasuredOffsets {
  public:
-  MeasuredOffsets(const ShardKnowledge& shards, util::Random& random, OwnKeys own_keys)
-      : shards_(shards), random_(random), is_enabled_(own_keys == OwnKeys::used) {}
+  MeasuredOffsets(const ShardKnowledge& shards, util::Random& random) : shards_(shards), random_(random) {}
 
   /// A write whose read-back has found its bytes in a new entry.
   struct Question {
@@ -34,7 +33,7 @@ class MeasuredOffsets {
     pending,  ///< Ask again later.
   };
   /// False if the client will never know which of its own keys shares a shard with a given key.
-  [[nodiscard]] bool can_measure(std::size_t node) const { return is_enabled_ && shards_.can_locate(node); }
+  [[nodiscard]] bool can_measure(std::size_t node) const { return shards_.can_locate(node); }
   /// Whether a write has needed a measurement. An estimate must not be used then, because the samples that were in
   /// doubt may have made it certain. Only a client that may not use its own keys has nothing better.
   [[nodiscard]] bool is_in_use() const { return was_asked_ && !is_denied_; }
@@ -75,7 +74,6 @@ class MeasuredOffsets {
 
   const ShardKnowledge& shards_;
   util::Random& random_;
-  const bool is_enabled_;
   std::map<Place, Measured> measured_;
   std::set<Place> running_;
   std::map<CallId, Place> calls_;

@@ -12,9 +12,9 @@ namespace norikv::core {
 struct LockValue {
   enum class State : std::uint8_t { free, claimed, held };
   State state = State::free;
-  std::string owner{};                    ///< The client that has written it.
+  std::string owner{};                    ///< The client that has written this value.
   std::uint64_t write = 0;                ///< Counts the owner's writes, so that no value occurs twice.
-  std::optional<std::uint64_t> epoch{};   ///< Of the owner's latest view.
+  std::optional<std::uint64_t> epoch{};   ///< The epoch of the owner's latest topology view.
   std::optional<std::uint32_t> shards{};  ///< The server's number of shards, which a client has proven.
 
   friend bool operator==(const LockValue&, const LockValue&) = default;

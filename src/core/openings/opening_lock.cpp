@@ -9,15 +9,17 @@ namespace norikv::core {
 namespace {
 
 constexpr Duration renewal_pause = std::chrono::milliseconds{250};
-// A client that can't take the lock opens shards for so long after it has found it free.
+// A client that can't take the lock opens shards for so long after it has found the lock free.
 constexpr Duration unlocked_time = std::chrono::milliseconds{500};
-// Each read adds at most this to the time for which the value has not changed. A server that delays the reads of the
-// waiting clients delays the holder's writes too.
+// The gap between two reads counts at most so much towards the lease. A server that delays the reads of the waiting
+// clients delays the holder's renewals too, so a longer gap does not show that the holder is dead.
 constexpr Duration longest_counted_gap = std::chrono::milliseconds{400};
-// A proxy that leaves requests unanswered must cost little time. A write that is only slow is found by its read-back.
+// This timeout applies while a proxy may be leaving the lock's requests unanswered, so that it delays the client
+// little. It does no harm to a write that is only slow, because the read after that write finds the value.
 constexpr Duration short_timeout = std::chrono::milliseconds{600};
 constexpr Duration pause_after_denial = std::chrono::seconds{1};
-// A write that is bound to fail delays an opening, so a client that does not depend on it tries only rarely.
+// A write of the lock that is bound to fail only delays an opening. So a client whose writes have failed tries again
+// only rarely, unless it can't open its shard without the lock.
 constexpr Duration pause_of_failing_writes = std::chrono::seconds{10};
 
 }  // namespace
@@ -31,7 +33,7 @@ std::optional<OwnRequest> OpeningLock::next_request(const Situation& situation, 
     state_ = State::idle;
     written_.reset();
   }
-  // A holder's openings go on after a fault, so it keeps trying to renew the lock for them.
+  // The openings of a holder go on after its requests for the lock have failed, so it tries to renew the lock for them.
   if (situation.has_openings && seen_ && seen_->value.owner == owner_ && seen_->value.state == LockValue::State::held &&
       state_ == State::idle)
     state_ = State::holding;
@@ -43,7 +45,7 @@ std::optional<OwnRequest> OpeningLock::next_request(const Situation& situation, 
   if (!is_needed || is_waiting) return std::nullopt;
   if (!seen_ || written_) return read(now);
   if (seen_->value.owner == owner_ && !is_free() && state_ != State::idle) return as_owner(situation, now);
-  // Another client's claim must not become a takeover while a shard is being opened.
+  // The holder overwrites another client's claim while its own openings are in flight, which prevents the takeover.
   if (state_ == State::holding && situation.has_openings && seen_->value.state != LockValue::State::held)
     return write(LockValue::State::held, situation, now);
   state_ = State::idle;
@@ -83,8 +85,9 @@ std::optional<OwnRequest> OpeningLock::as_contender(const Situation& situation, 
   return write(LockValue::State::claimed, situation, now);
 }
 
-/// A pause of the server makes a live holder's epoch look old, so only a client that gives it time to get the lock back
-/// goes by the epoch. That starts at 0 after a restart, so it can differ in both directions.
+/// A pause of the server can make a live holder's epoch look old. So only a client that `takes` the lock goes by the
+/// epoch, because its `takeover_pause` lets such a holder get the lock back. The server's epoch starts at 0 after a
+/// restart, so an old value can also have a higher epoch than the latest view.
 bool OpeningLock::is_abandoned() const {
   if (seen_->unchanged_for >= lease || seen_->value.owner == owner_) return true;
   const std::optional<std::uint64_t> written = seen_->value.epoch;
@@ -102,7 +105,8 @@ std::optional<OwnRequest> OpeningLock::read(TimePoint now) {
 
 void OpeningLock::on_read_sent(TimePoint now) {
   in_flight_ = InFlight::read;
-  if (!was_ever_read() && !failing_reads_) failing_reads_ = FailingReads{now};  // A proxy may never answer it.
+  // The first read counts as failing from its start, because a proxy may never answer it.
+  if (!was_ever_read() && !failing_reads_) failing_reads_ = FailingReads{now};
 }
 
 std::optional<OwnRequest> OpeningLock::write(LockValue::State state, const Situation& situation, TimePoint now) {
@@ -163,7 +167,7 @@ void OpeningLock::on_read(const std::optional<Entry>& found, TimePoint now) {
 void OpeningLock::on_stored(TimePoint sent, TimePoint now) {
   has_worked_ = Worked::writes;
   access_ = Access::takes;
-  // Nobody can have seen this value before it was sent.
+  // No other client can have seen this value before it was sent, so none can start to count the lease earlier.
   const TimePoint earliest_takeover = sent + lease + takeover_pause;
   if (seen_->value.state == LockValue::State::held && now >= earliest_takeover) return on_not_stored({}, now);
   failed_writes_ = 0;
@@ -172,22 +176,27 @@ void OpeningLock::on_stored(TimePoint sent, TimePoint now) {
     permit_ends_ = earliest_takeover;
     renews_at_ = now + renewal_pause;
   } else if (is_free() && now - sent >= server::fastest_commit) {
-    // The last claim of a commit wins, so one that followed at once would beat the clients that have been waiting.
-    // A server that answers at once, such as a test's, has no such race.
+    // The client has released the lock. The last claim of a commit wins, so a new claim that followed at once would
+    // beat the clients that have been waiting. A server that answers writes at once, such as a test's, has no such
+    // race.
     next_write_ = now + poll_interval + server::commit_interval;
   }
 }
 
-/// The write was refused, lost or too slow. The pause keeps the next one from meeting the same other write again.
+/// The write was refused, lost or too slow. A random pause keeps the next write from colliding with the same client
+/// again.
 void OpeningLock::on_not_stored(const Written& written, TimePoint now) {
   const Duration took = written.answered - written.sent;
   if (written.is_acknowledged && !seen_->entry) {
-    // An answer that has not waited for a commit is from an earlier creation, whose key somebody has removed.
+    // The write was to create the lock's key. If its answer came faster than a commit, the server has recognised the
+    // idempotency key of an earlier creation, and somebody has removed the lock since. The next idempotency key is
+    // then tried at once.
     constexpr std::uint32_t most_removals = 10'000;
     if (++used_creations_ < most_removals && took < now - written.answered + server::fastest_commit) return;
   }
   next_write_ = now + random_.jitter(server::contention_jitter);
-  if (access_ == Access::denied && !written.is_acknowledged) return;  // As `failing` it would not wait for others.
+  // A `denied` client must not become `failing`, because it would then open shards that it has left to other clients.
+  if (access_ == Access::denied && !written.is_acknowledged) return;
   const bool is_ignored = has_worked_ != Worked::writes && !written.is_acknowledged && 2 * took >= short_timeout;
   failed_writes_ += is_ignored ? max_failed_writes / 2 : 1;
   if (failed_writes_ >= max_failed_writes) give_up(Access::failing);
@@ -210,8 +219,11 @@ void OpeningLock::on_failed_read(const OwnAnswer& answer, TimePoint now) {
   if (status != Status::refused && !was_ever_read() && ++rejected_reads_ >= 2) bypass(now);
 }
 
-/// A sign counts if it can't be older than the failures, and the read then has time to catch up after a pause. Views
-/// come once a second, so an operation waits for less than 2 s.
+/// The node or its proxy has sent a view or an answer. If reads of the lock are failing, that schedules the bypass.
+///
+/// A message that arrives just after the first failure is ignored, because it may have been sent before an outage. The
+/// bypass is delayed a little too, so that a read which a pause of the server has held up can still succeed. Views come
+/// once a second, so an operation waits for less than 2 s in all.
 void OpeningLock::on_sign_of_life(TimePoint now) {
   constexpr Duration time_to_catch_up = std::chrono::milliseconds{300};
   constexpr Duration least_time = std::chrono::milliseconds{1200};  // longer than a slow election of shard 0
@@ -219,16 +231,18 @@ void OpeningLock::on_sign_of_life(TimePoint now) {
   failing_reads_->bypass_at = std::max(now + time_to_catch_up, failing_reads_->since + least_time);
 }
 
-/// The permit outlasts the next read, which follows only while shards are being opened. So a client that needs the lock
-/// again much later finds out first whether it works.
+/// The client may open shards until the next read of the lock has had time to fail too. It sends that read only while
+/// it has shards to open. Otherwise the permission ends, so that a client which needs the lock much later tries it
+/// first.
 void OpeningLock::bypass(TimePoint now) {
   give_up(Access::bypasses);
   next_read_ = now + pause_after_denial;
   permit_ends_ = next_read_ + 2 * short_timeout;
 }
 
-/// The lock is read again, but the count of rejections goes on. A wrong token is renewed after each refusal, often
-/// sooner than two reads can follow each other, and its operations would run out of time instead of being refused.
+/// `rejected_reads_` is kept. A wrong token is renewed after each refusal, often sooner than a second read can follow.
+/// If each renewal reset that count, the client would never bypass the lock, and its operations would run out of time
+/// instead of failing with the server's refusal.
 void OpeningLock::forget_failed_reads() {
   failing_reads_.reset();
   if (access_ != Access::bypasses) return;
@@ -245,7 +259,7 @@ void OpeningLock::give_up(Access access) {
 }
 
 void OpeningLock::on_view(std::uint64_t epoch, TimePoint now) {
-  // A proxy may have refused the read because the server was down.
+  // Before the first view, a proxy may have rejected the reads of the lock only because the server was down.
   if (!epoch_) rejected_reads_ = 0;
   if (!epoch_ && access_ == Access::bypasses) forget_failed_reads();
   if (access_ == Access::no_views) access_ = first_access_;
@@ -254,7 +268,7 @@ void OpeningLock::on_view(std::uint64_t epoch, TimePoint now) {
   on_sign_of_life(now);
 }
 
-/// The new process may have other data, and another proxy in front of it.
+/// The server's new process may have other data, and another proxy in front of it.
 void OpeningLock::on_possible_restart() {
   forget_failed_reads();
   access_ = first_access_;

@@ -13,56 +13,63 @@
 
 namespace norikv::core {
 
-/// One client's side of the lock with which clients take turns to open a server's shards. The lock is a key in shard 0,
-/// which is always open. Pure: the owner calls `next_request` after each input and at `next_deadline`.
+/// One client's side of the lock that lets only one client at a time open a server's shards. The lock is a key in shard
+/// 0, which is always open. Pure: the caller asks for the `next_request` after each input and at `next_deadline`.
 ///
 ///     idle ──► claiming ──► holding ──► releasing ──► idle
 ///
-/// Each write has the version that was just read, and is followed by a read. The server refuses a write that arrives
-/// after another one's commit, so a slow client can't overwrite the holder. But it accepts all writes that arrive
-/// before that commit, and one of them can fall into the next commit. That is why there are two steps: the second one
-/// ends in that next commit at the earliest. A missing key has no version, so its first write has an idempotency key
-/// that all clients share, which has the same effect.
+/// Each write of the lock requires the version that was just read, and is followed by a read. The server refuses a
+/// write that arrives after another write's commit, so a slow client can't overwrite the holder's value. But the server
+/// accepts all writes that arrive before that commit, and one of those can fall into the next commit. So a client takes
+/// the lock with two writes, `claimed` and then `held`: the second write ends in that next commit at the earliest. A
+/// missing key has no version to require. The write that creates it therefore has an idempotency key that all clients
+/// share, which makes the server ignore late writes too.
 ///
-/// The holder keeps writing new values. The others take the lock over when its value has stayed the same for a `lease`
-/// by their own clock, or at once if the first value that they read has an old epoch.
+/// The holder keeps writing new values. Another client takes the lock over when the value has stayed the same for a
+/// `lease` by that client's clock. It does so at once if the first value that it reads has an old epoch. The *epoch* is
+/// the counter of the server's topology views, which the holder copies into each value.
 ///
-/// While its reads fail, the lock permits nothing. If they keep failing although the node or its proxy answers, the
-/// client bypasses the lock until a read succeeds. An outage fails the reads too, so that alone does not count. A
-/// flush of shard 0 fails the reads of all clients at once, so they wait much longer for that.
+/// While reads of the lock fail, the client opens no shard. If those reads keep failing although the node or its proxy
+/// answers, the client bypasses the lock until one succeeds. An outage fails the reads too, so failures alone are not
+/// enough. A flush of shard 0 fails the reads of all clients at once, so clients wait much longer before they bypass
+/// the lock for that cause.
 class OpeningLock {
  public:
   /// Short enough for a new client to take over and open a shard within the default timeout.
   static constexpr Duration lease = std::chrono::milliseconds{1500};
-  /// Epochs rise once a second and the holder's can be one behind, so this difference exceeds the lease.
+  /// The epoch rises once a second, and the holder's copy can be one behind. A value that is so many epochs old is
+  /// therefore older than the lease.
   static constexpr std::uint64_t lease_in_epochs = 4;
-  /// Between the two steps of a takeover. A holder that was only delayed gets the lock back meanwhile.
+  /// The pause between the two writes of a takeover. A holder that was only delayed gets the lock back meanwhile.
   static constexpr Duration takeover_pause = std::chrono::milliseconds{500};
   static constexpr Duration poll_interval = std::chrono::milliseconds{100};
-  /// After so many failures in a row the client stops writing.
+  /// After so many failed writes in a row, the client's access becomes `failing`.
   static constexpr std::uint32_t max_failed_writes = server::losses_beyond_doubt;
-  /// A stream's first view takes a round trip. After this time the client takes the lock although it may not need it.
+  /// A client waits so long for the first view, which may show that its shard is open and that it needs no lock.
   static constexpr Duration longest_wait_for_view = std::chrono::milliseconds{500};
-  /// Without views every shard can look closed, and the client would need the lock for ever. So it then only obeys it.
+  /// Without views every shard can look closed, and the client would need the lock for ever. So after this time it
+  /// stops taking the lock, and only waits while another client holds it.
   static constexpr Duration longest_time_without_view = std::chrono::seconds{5};
 
   enum class State : std::uint8_t { idle, claiming, holding, releasing };
-  /// Unless it `takes` the lock, the client opens shards whenever it finds the lock free.
+  /// How the client uses the lock. Unless it `takes` the lock, it opens shards whenever it finds the lock free.
   enum class Access : std::uint8_t {
     takes,
-    obeys,     ///< By the user's choice.
-    denied,    ///< It may not write the lock.
-    failing,   ///< Its writes keep failing in another way.
+    obeys,     ///< The user's options rule out writes of the lock.
+    denied,    ///< The client is not permitted to write the lock.
+    failing,   ///< The client's writes of the lock keep failing in another way.
     no_views,  ///< See `longest_time_without_view`.
-    bypasses,  ///< It opens shards whenever it has just failed to read the lock.
+    bypasses,  ///< The client can't even read the lock. It opens shards whenever such a read has just failed.
   };
   /// What the rest of the client does and knows.
   struct Situation {
-    bool is_wanted = false;
-    bool has_openings = false;  ///< In flight. The holder keeps the lock for them even if it is not wanted.
-    bool is_stream_refused = false;
-    std::optional<std::uint32_t> shards{};  ///< To write into the lock.
-    bool is_left_to_others = false;         ///< An operation waits because the client is `denied`, so it tries again.
+    bool is_wanted = false;                 ///< The client needs the lock to open a shard, or to store `shards`.
+    bool has_openings = false;              ///< Openings are in flight. The holder keeps the lock until they end.
+    bool is_stream_refused = false;         ///< No view will come, so waiting for one is useless.
+    std::optional<std::uint32_t> shards{};  ///< The number of shards to store in the lock's value.
+    /// An operation waits for another client to open its shard, because this client is `denied`. This client then tries
+    /// to write the lock again more often.
+    bool is_left_to_others = false;
   };
 
   /// `owner` must differ from that of every other client.
@@ -73,21 +80,22 @@ class OpeningLock {
   [[nodiscard]] std::optional<OwnRequest> next_request(const Situation& situation, TimePoint now);
   /// Valid after `next_request`.
   [[nodiscard]] std::optional<TimePoint> next_deadline() const { return deadline_; }
-  /// A read is about to be sent. An operation may make it if the lock `awaits_first_read`. `on_answer` must follow.
+  /// A read of the lock is being sent. If the lock `awaits_first_read`, an operation may send that read in place of its
+  /// own request. `on_answer` must follow.
   void on_read_sent(TimePoint now);
   void on_answer(const OwnAnswer& answer, TimePoint now);
   void on_view(std::uint64_t epoch, TimePoint now);
   void on_possible_restart();
-  /// What has made the reads fail may be gone, as with a new token.
+  /// The cause of the failed reads may be gone, for example because the client has a new token.
   void forget_failed_reads();
-  /// The connection has failed, which may be all that has kept the views away.
+  /// The connection has failed, which explains why no view has come. So the wait for a view starts again.
   void on_lost_connection() { viewless_since_.reset(); }
 
   [[nodiscard]] State state() const { return state_; }
   [[nodiscard]] Access access() const { return access_; }
   /// Whether a request that may open a shard can be sent now.
   [[nodiscard]] bool permits(TimePoint now) const { return now < permit_ends_; }
-  /// Whether nothing is known about the lock of the server's present process, and nobody is asking.
+  /// Whether the lock of the server's present process has not been read, and no read is in flight or has failed.
   [[nodiscard]] bool awaits_first_read() const {
     return !seen_ && in_flight_ == InFlight::nothing && state_ == State::idle && !failing_reads_ &&
            access_ != Access::bypasses;
@@ -95,9 +103,9 @@ class OpeningLock {
   /// Any view counts, also the first one of a server, which lists no shard yet.
   [[nodiscard]] bool has_view() const { return epoch_.has_value(); }
   [[nodiscard]] bool was_ever_read() const { return has_worked_ != Worked::nothing; }
-  /// The result of the latest read; null if that has failed, or the server may have restarted since.
+  /// The result of the latest read. It is null if that read has failed, or if the server may have restarted since.
   [[nodiscard]] const LockValue* value() const { return seen_ ? &seen_->value : nullptr; }
-  /// Whether it has found the lock free, and waits for nothing but a view.
+  /// Whether the client has found the lock available, and waits for nothing but the first view.
   [[nodiscard]] bool awaits_view() const { return viewless_since_.has_value(); }
   /// Whether the lock is free, or its holder has not been seen to be alive.
   [[nodiscard]] bool may_be_available() const { return seen_ && (is_free() || seen_->is_first_value); }
@@ -114,7 +122,7 @@ class OpeningLock {
   struct FailingReads {
     TimePoint since{};
     std::optional<TimePoint> bypass_at{};
-    bool is_flushing = false;  // by the latest answer
+    bool is_flushing = false;  // The latest answer has blamed a flush.
   };
   /// A write that has not been read back yet.
   struct Written {
@@ -152,14 +160,14 @@ class OpeningLock {
   std::optional<Written> written_;
   std::optional<std::uint64_t> epoch_;  // of the latest view
   std::uint64_t writes_ = 0;
-  std::uint32_t used_creations_ = 0;  // each has used up an idempotency key
+  std::uint32_t used_creations_ = 0;  // Each creation of the lock's key has used up an idempotency key.
   std::uint32_t failed_writes_ = 0;
   std::uint32_t rejected_reads_ = 0;  // in a row
-  bool is_takeover_ = false;          // the latest claim, until it is read back
+  bool is_takeover_ = false;          // The latest claim replaces another holder, and is not read back yet.
 
-  TimePoint last_read_{};   // that has succeeded
-  TimePoint next_read_{};   // at the earliest
-  TimePoint next_write_{};  // likewise
+  TimePoint last_read_{};   // when a read last succeeded
+  TimePoint next_read_{};   // the earliest time for the next read
+  TimePoint next_write_{};  // the earliest time for the next write
   TimePoint renews_at_{};
   TimePoint permit_ends_{};
   std::optional<TimePoint> deadline_;

@@ -95,7 +95,6 @@ std::optional<LockStep> OpeningLocks::next_step(std::optional<TimePoint>& wake, 
 }
 
 std::optional<LockStep> OpeningLocks::next_step(Node& node, std::optional<TimePoint>& wake, TimePoint now) {
-  using Kind = LockStep::Kind;
   OpeningLock& lock = node.lock;
   const Access before = lock.access();
   const bool holds_lock = lock.state() == OpeningLock::State::holding;
@@ -109,11 +108,12 @@ std::optional<LockStep> OpeningLocks::next_step(Node& node, std::optional<TimePo
   const bool awaited_view = lock.awaits_view();
   const OpeningLock::Situation situation = situation_of(node, now);
   if (std::optional<OwnRequest> request = lock.next_request(situation, now))
-    return LockStep{.kind = Kind::send_to_lock, .node = node.index, .request = std::move(*request)};
+    return LockStep{.kind = LockStep::Kind::send_to_lock, .node = node.index, .request = std::move(*request)};
   // The request in flight is cancelled because it may never be answered.
   if (lock.access() != before)
-    return LockStep{.kind = Kind::give_up, .node = node.index, .call = node.call, .fails_polls = before == Access::takes};
-  if (lock.awaits_view() && !awaited_view) return LockStep{.kind = Kind::end_backoff, .node = node.index};
+    return LockStep{
+        .kind = LockStep::Kind::give_up, .node = node.index, .call = node.call, .fails_polls = before == Access::takes};
+  if (lock.awaits_view() && !awaited_view) return LockStep{.kind = LockStep::Kind::end_backoff, .node = node.index};
 
   // An ending program should neither leave the lock with a dead holder, nor leave a proven number of shards unrecorded.
   // During a slow opening the program waits only for that opening, and starts no other.

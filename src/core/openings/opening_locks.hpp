@@ -24,12 +24,8 @@ namespace norikv::core {
 class OpeningLocks {
  public:
   OpeningLocks(Environment& environment, const ClusterState& cluster, const Operations& operations,
-               const Openings& openings, OwnKeys own_keys)
-      : env_(environment),
-        cluster_(cluster),
-        operations_(operations),
-        openings_(openings),
-        is_enabled_(own_keys == OwnKeys::used && environment.options.connection.watch_topology) {}
+               const Openings& openings)
+      : env_(environment), cluster_(cluster), operations_(operations), openings_(openings) {}
 
   // Events.
   void start(TimePoint now) { program_.old_at = now + ShardOpener::old_age; }
@@ -114,7 +110,7 @@ class OpeningLocks {
   [[nodiscard]] bool is_used() const {
     const ShardKnowledge& shards = cluster_.shard_knowledge();
     const bool is_cluster = shards.has_peers() && (cluster_.node_count() > 1 || !shards.has_leaders());
-    return is_enabled_ && !is_cluster;
+    return env_.options.connection.watch_topology && !is_cluster;
   }
   [[nodiscard]] bool is_active() const { return is_used() && !is_stopped_; }
   [[nodiscard]] bool permit(const Operation& op, std::size_t index, TimePoint now) const;
@@ -128,7 +124,6 @@ class OpeningLocks {
   const ClusterState& cluster_;
   const Operations& operations_;
   const Openings& openings_;
-  const bool is_enabled_;
   bool is_stopped_ = false;
   ShardOpener::Program program_;
   std::map<std::size_t, Node> nodes_;  // by index

@@ -8,8 +8,8 @@
 
 namespace norikv::core {
 
-/// Decides whether an ending program waits for its openings, because a cancelled one can damage its shard. It waits
-/// until the node has sent no view for twice `ConnectionOptions::silence`.
+/// Decides whether an ending program waits for its openings, because a cancelled opening can damage its shard.
+/// The program waits until the node has sent no view for twice `ConnectionOptions::silence`.
 ///
 /// A loop that is blocked reads no views. So only a timer ends the wait, and the time by which that timer is late does
 /// not count.
@@ -21,7 +21,7 @@ class OpeningWait {
   void update(std::optional<TimePoint> last_view, TimePoint now) {
     if (!last_view || *last_view <= expired_) return env_.timers.cancel(timer_);
     if (is_waiting()) return;
-    // A pause can begin long before the timer is due, so the steps are short compared with the limit.
+    // The part of a loop's pause before the timer is due goes unnoticed, so the timer is short compared with the limit.
     due_ = now + std::min(limit() / 6, *last_view - expired_);
     timer_ = env_.timers.schedule(due_, {TimerKind::opening_wait});
   }

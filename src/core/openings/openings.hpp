@@ -23,7 +23,7 @@ namespace norikv::core {
 /// openings that overlap lose data. While the shard count is unknown, a request can stand for several shards.
 /// A node also has a limit on all of its openings.
 ///
-/// Each request has a timer, at which the session checks it.
+/// Each request has a timer, at which the session checks whether the request is still needed.
 class Openings {
  public:
   using Shards = std::vector<std::uint32_t>;
@@ -52,7 +52,7 @@ class Openings {
   void wait(OpId operation, std::size_t node, const Shards& shards) {
     if (const auto shard = first_being_opened(node, shards); shard != shards.end()) waiters_[*shard].insert(operation);
   }
-  /// The opening request has completed. Returns the operations that were noted for its shards; some may have ended.
+  /// The opening request has completed. Returns the operations that wait for its shards. Some may have ended.
   [[nodiscard]] std::set<OpId> end(CallId call) {
     Opening& opening = openings_.at(call);
     std::set<OpId> waiters;
@@ -65,11 +65,11 @@ class Openings {
     openings_.erase(call);
     return waiters;
   }
-  /// Notes an operation that waits until the node is no longer full.
+  /// Notes an operation that waits until the node is below its limit on openings.
   void wait_for_room(OpId operation, TimePoint submitted, std::size_t node) {
     nodes_[node].waiters.emplace(submitted, operation);
   }
-  /// The oldest of those operations whose node has room; it may have ended.
+  /// Takes the oldest operation that waits for a node which is now below that limit. The operation may have ended.
   [[nodiscard]] std::optional<OpId> take_admitted() {
     for (auto& [index, node] : nodes_) {
       if (!node.waiters.empty() && !is_full(index)) return node.waiters.extract(node.waiters.begin()).value().second;
@@ -78,14 +78,15 @@ class Openings {
   }
   void forget_waiters() { waiters_.clear(); }
 
-  /// Whether a request for the key may open its shard on the node, and other openings come first: one of the same
-  /// shard, or as many as the node may have.
+  /// Whether a request for the key may open its shard on the node, and must wait for other openings. It must if the
+  /// same shard is being opened, or if the node `is_full`.
   [[nodiscard]] bool precede(std::size_t node, std::uint32_t shard, std::uint64_t key) const {
     if (openings_.empty()) return false;
     const Shards shards = shard_knowledge_.may_open(node, shard, key);
     return !shards.empty() && (is_full(node) || first_being_opened(node, shards) != shards.end());
   }
-  /// Never for a node that sends no views, because the first request for each shard then counts as an opening.
+  /// Whether the node has reached its limit on openings. A node that sends no views has no limit, because the first
+  /// request for each of its shards counts as an opening, even if that shard is open.
   [[nodiscard]] bool is_full(std::size_t index) const {
     if (count(index) < server::max_openings) return false;
     return shard_knowledge_.has_view(index) || !shard_knowledge_.lacks_stream(index);

@@ -5,7 +5,8 @@
 #include "core/server_assumptions.hpp"
 #include "core/session.hpp"
 
-// Requests that may be opening a shard. Each outlives its attempt and its operation, and other requests wait for it.
+// Requests that may be opening a shard. Such a request is left running when its attempt or its operation ends, and
+// other requests for the shard wait for it.
 namespace norikv::core {
 
 /// The operation also continues after each `attempt_timeout`, because another node may have become usable.
@@ -27,9 +28,9 @@ void Session::await_opening(Operation& op, std::size_t node, TimePoint now) {
   pause(op, now + env_.options.retry.attempt_timeout, Waits::opening);
 }
 
-/// Resumes the operations that wait for this opening. While the shard count is uncertain, those are only its noted
-/// waiters. Most others of its assumed shard would have to wait again, and resuming
-/// thousands of them after each answer would block the loop.
+/// Resumes the operations that wait for this opening. While the shard count is uncertain, only the operations that
+/// `Openings::wait` has noted are resumed. Most other operations of the assumed shard would have to wait again, and
+/// resuming thousands of them after each answer would block the loop.
 void Session::end_opening(const Reply& reply, const CallRecord& call, TimePoint now) {
   const Verdict verdict = reply.status == 0 ? Verdict{} : classify(reply, call.method, call.role);
   const bool is_turned_away = reply.sent == Sent::not_sent || (verdict.node_answered && !comes_from_shard(verdict));
@@ -64,7 +65,8 @@ void Session::review_openings(TimePoint now) {
     CallRecord& call = calls_.at(id);
     if (!is_of_key(call.method)) continue;
     Openings::Shards closed = shard_knowledge().may_open(call.node, call.shard, call.key);
-    // An opening keeps its shards if they seem open now, because it may still be in flight after a restart.
+    // An opening request stays registered even if its shards seem open now, because a restart of the node can close
+    // them again while the request is still in flight.
     if (closed.empty() || (call.cancelled && !call.opens)) continue;
     openings_.set_shards(id, call.node, call.started, std::move(closed));
     if (std::exchange(call.opens, true)) continue;
@@ -87,12 +89,13 @@ void Session::on_opening_timer(CallId id, TimePoint now) {
   else
     openings_.set_timer(id, now);
   if (is_needed && cluster.node_count() == 1 && cluster.present(call.node))
-    return calls_.end_trial(id);  // a further attempt could only wait for this one
+    return calls_.end_trial(id);  // There is no other node, so a further attempt could only wait for this request.
   if (is_needed) topology_.on_no_answer(call.shard, call.node, call.started, now);
   on_slow_read(id, now);
 }
 
-/// The latest view of the opening's node. There is none for a request that opens nothing.
+/// When the opening's node last sent a view. The result is empty if views already list the shards of the request, so
+/// that an ending program need not wait for it.
 std::optional<TimePoint> Session::last_view_for(CallId opening) const {
   const CallRecord& call = calls_.at(opening);
   return call.is_overtaken ? std::nullopt : streams_.last_view(call.node);
@@ -113,8 +116,8 @@ std::vector<detail::AwaitedOpening> Session::awaited_openings() const {
   return awaited;
 }
 
-/// Whether the node has served requests in the second half of this request's time, and has no opening from before.
-/// The request has then waited for many quick answers, and not for one slow opening.
+/// Whether the node has served requests in the second half of this request's timeout, and has no opening in flight that
+/// began in the first half. The request has then waited for many quick openings, and not for a single slow one.
 bool Session::has_only_recent_openings(std::size_t node, const Request& request) const {
   const TimePoint half_time = request.submitted + (request.deadline - request.submitted) / 2;
   if (calls_.last_success(node) <= half_time) return false;
@@ -122,7 +125,7 @@ bool Session::has_only_recent_openings(std::size_t node, const Request& request)
   return !oldest || *oldest > half_time;
 }
 
-/// The node that is probably opening the shard. A node that does not seem to be alive, or has a successor, is not.
+/// The node that is probably opening the operation's shard. It must seem alive, and no other node may lead the shard.
 std::optional<std::size_t> Session::opening_node(const Operation& op, TimePoint now) const {
   const ClusterState& cluster = topology_.cluster();
   for (std::size_t node = 0; node < cluster.index_count(); ++node) {

@@ -10,13 +10,15 @@
 namespace norikv::core {
 namespace {
 
-// A client with further operations keeps the lock of a large server for so long: an election and a few writes.
+// A client with pending operations keeps the lock for so long after its last opening, in case they need another shard.
+// That is enough for an election and a few writes.
 constexpr Duration linger = std::chrono::seconds{1};
-// It stops doing so after this time without an operation, which is enough for a thread to start its next one.
+// The client releases the lock sooner if it has no operation for this time, in which a thread can start its next one.
 constexpr Duration longest_idle_time = std::chrono::milliseconds{20};
-// After a slow opening the other shards will be slow too. A short program ends in this time, and starts none of them.
+// After a slow opening the other shards will be slow too. The opener pauses for this time, so that a short program can
+// end before it has begun to open them.
 constexpr Duration pause_after_replay = std::chrono::seconds{1};
-// The shards that nobody has asked for leave the user's keys room among the node's openings, and processor time.
+// The opener uses only a part of the node's limit on openings, to leave room and processor time for the user's keys.
 constexpr std::size_t most_at_once = server::max_openings / 4;
 
 }  // namespace
@@ -44,7 +46,7 @@ std::optional<TimePoint> ShardOpener::next_deadline(TimePoint now) const {
 // --- the keys ---
 
 std::optional<std::string> ShardOpener::take_key(TimePoint now) {
-  // Reads of open shards are no openings, but those that a failed turn has left unanswered must not pile up.
+  // The limit on openings does not cover reads of shards that are open, so unanswered ones need a limit of their own.
   if (!has_keys(now) || reads_in_flight_ >= most_shards_to_open) return std::nullopt;
   const std::uint32_t to_check = shard_to_check();
   const bool checks = to_check > progress_.checked;
@@ -72,16 +74,17 @@ void ShardOpener::on_answer(std::uint64_t key, std::optional<OwnAnswer::Status> 
   const std::uint32_t shard = jump_hash(key, ShardSearch::max_shards);
   if (status != OwnAnswer::Status::refused)
     progress_.has_failed = true;
-  else if (shard <= most_shards_to_open && !is_large())  // The key that checks a large number can be in any shard.
+  else if (shard <= most_shards_to_open && !is_large())  // A key that checks a record above 32 can be in any shard.
     progress_.highest_refused = std::max(progress_.highest_refused, shard);
 }
 
 void ShardOpener::on_opening_end(TimePoint sent, TimePoint now) {
   last_opening_end_ = now;
   if (!is_held_ || !has_begun()) return;
-  // One at a time, the remaining shards can take longer than others wait for the lock.
+  // Opening the remaining shards one at a time can take longer than other clients wait for the lock, so a holder that
+  // has used up its time pauses too. It releases the lock during the pause.
   const bool has_had_its_time = had_slow_opening() && now >= *progress_.held_since + longest_time;
-  if (now - sent >= longest_opening() || has_had_its_time) progress_.resumes_at = now + pause_after_replay;
+  if (now - sent >= slow_opening_time() || has_had_its_time) progress_.resumes_at = now + pause_after_replay;
 }
 
 bool ShardOpener::keeps_to_own_shards() const {
@@ -113,7 +116,9 @@ bool ShardOpener::has_keys(TimePoint now) const {
 
 // --- the number of shards ---
 
-std::uint32_t ShardOpener::highest() const { return std::max(shards_.highest_listed(node_), progress_.highest_refused); }
+std::uint32_t ShardOpener::highest() const {
+  return std::max(shards_.highest_listed(node_), progress_.highest_refused);
+}
 
 std::optional<std::uint32_t> ShardOpener::number() const {
   if (const std::optional<std::uint32_t> proven = shards_.proof_of(node_)) return proven;
@@ -121,8 +126,9 @@ std::optional<std::uint32_t> ShardOpener::number() const {
   return recorded > progress_.highest_refused ? recorded : std::nullopt;
 }
 
-/// A record is too large unless its last shard exists. That would be costly to check on a large server, where it only
-/// makes clients take the lock more often.
+/// The holder waits until it has a number of shards, and until views list the last shard of that number, because a
+/// record could be too large. That check stops at shard 32. It would be costly on a larger server, where a record that
+/// is too large only makes clients take the lock more often.
 bool ShardOpener::awaits_proof(TimePoint now) const {
   if (!can_go_on(now) || !shards_.can_prove(node_) || keeps_to_own_shards()) return false;
   const std::optional<std::uint32_t> shards = number();
@@ -139,20 +145,22 @@ bool ShardOpener::owes_record() const {
 
 bool ShardOpener::wants_lock(TimePoint now) const {
   if (has_keys(now)) return true;
-  // Short programs may have opened all that a service needs, and nothing for a reader that may not write.
+  // A service takes the lock for step 3 even if short programs have opened all shards that it needs. Clients that may
+  // not write the lock depend on that step.
   if (!has_begun() && is_old_ && shards_.has_view(node_) && shards_.record_of(node_) && has_shards_to_open())
     return true;
   if (!is_held_) return has_waiters_ || owes_record();
   return !is_over(now) && (has_waiters_ || awaits_proof(now) || now < lingers_until());
 }
 
-/// A slow opening keeps the lock anyway, so nobody would gain if the client held back its others.
+/// During a slow opening the client must keep the lock anyway, so no other client would gain if it held back its own
+/// further openings.
 bool ShardOpener::is_over(TimePoint now) const {
   return is_held_ && progress_.held_since && now >= *progress_.held_since + longest_time && !has_keys(now) &&
          !has_slow_opening(now);
 }
 
-/// The next operation may need another shard, unless the turn opens all of them.
+/// The user's next operation may need another closed shard. There is no reason to linger if step 3 opens all shards.
 TimePoint ShardOpener::lingers_until() const {
   if (shards_.has_view(node_) && shards_to_open() > 0) return {};
   return std::min(last_opening_end_ + linger, idle_since_ ? *idle_since_ + longest_idle_time : TimePoint::max());
@@ -160,10 +168,11 @@ TimePoint ShardOpener::lingers_until() const {
 
 TimePoint ShardOpener::slow_at() const {
   const std::optional<TimePoint> oldest = openings_.oldest(node_);
-  return oldest ? std::max(*oldest, last_opening_end_) + longest_opening() : TimePoint::max();
+  return oldest ? std::max(*oldest, last_opening_end_) + slow_opening_time() : TimePoint::max();
 }
 
-/// A new shard opens in less time. Without a record all later programs gain from this turn, so it is more patient.
-Duration ShardOpener::longest_opening() const { return std::chrono::milliseconds{number() ? 500 : 1500}; }
+/// An opening that takes longer than this is slow; an empty shard needs less time. While the number of shards is
+/// unknown the limit is higher, because all later programs gain if this client goes on until it can record that number.
+Duration ShardOpener::slow_opening_time() const { return std::chrono::milliseconds{number() ? 500 : 1500}; }
 
 }  // namespace norikv::core

@@ -12,25 +12,27 @@
 
 namespace norikv::core {
 
-/// What a client does with the lock for openings at one server process, and for how long it keeps it. Pure.
+/// Decides which shards a client opens while it holds the lock of one server process, and when it releases the lock.
+/// Pure. The *record* is the number of shards that the lock's value stores.
 ///
-/// 1. It checks the recorded number N by a key that is in shard N if that exists. Without a record it asks for
-///    shard 32.
-/// 2. The shards of the user's keys are opened.
-/// 3. On a server with at most 32 shards, it opens all others: a few at once, or one at a time after a slow opening.
-///    With a record, only a program that will stay does so, because one that exits would cancel their replays.
-/// 4. Unless the record is right, it waits for the views that prove the number. A larger server needs a search for
-///    that.
+/// 1. The opener checks the record N by reading a key that is in shard N if that shard exists, which it should not.
+///    Without a record the opener reads a key of shard 32, to see whether the server is large.
+/// 2. The user's operations open the shards of their keys.
+/// 3. On a server with at most 32 shards, the opener opens all other shards: a few at once, or one at a time after a
+///    slow opening. If there is a record, only a program that will stay does this step, because a program that exits
+///    would cancel the replays of those shards.
+/// 4. Unless the record is right, the client keeps the lock until views prove the number of shards, so that it can
+///    record that number. On a server with more than 32 shards, the proof needs a `ShardSearch`.
 class ShardOpener {
  public:
   static constexpr std::uint32_t most_shards_to_open = 32;
-  /// After this time the holder lets others have the lock, so that they get it within their timeouts.
+  /// After this time the holder releases the lock, so that waiting clients get it within their timeouts.
   static constexpr Duration longest_time = std::chrono::seconds{3};
-  /// A program that has been running for so long is taken for a service. It then opens the shards that are left.
+  /// A program that has been running for so long is taken for a service, which stays and so does step 3.
   static constexpr Duration old_age = std::chrono::seconds{10};
 
   struct Program {
-    bool stays = false;  ///< It is known to wait for its client's close.
+    bool stays = false;  ///< The program is known to wait until its client has closed.
     TimePoint old_at = TimePoint::max();
   };
   ShardOpener(const ShardKnowledge& shards, const Openings& openings, const Program& program, std::size_t node)
@@ -39,39 +41,43 @@ class ShardOpener {
   struct Situation {
     bool holds_lock = false;
     bool has_waiters = false;     ///< An operation can't go on without the lock.
-    bool has_operations = false;  ///< Of the user.
+    bool has_operations = false;  ///< An operation of the user is pending.
   };
   /// Call it after each input, and at `next_deadline`.
   void update(const Situation& situation, TimePoint now);
   [[nodiscard]] std::optional<TimePoint> next_deadline(TimePoint now) const;
   /// The key to read now, if any. Requires that the lock permits openings.
   [[nodiscard]] std::optional<std::string> take_key(TimePoint now);
-  /// `key`: the hash of such a key. Each gets one answer, which has no status if the read was cancelled.
+  /// `key` is the hash of a key from `take_key`. Each key gets one answer, which has no status if its read was
+  /// cancelled.
   void on_answer(std::uint64_t key, std::optional<OwnAnswer::Status> status);
-  /// Any request that may have opened a shard is over.
+  /// A request that may have opened a shard is over. It can be the opener's read or a request of the user.
   void on_opening_end(TimePoint sent, TimePoint now);
   void on_possible_restart() { progress_ = {}; }
 
+  /// Whether the client has held the lock of this server process.
   [[nodiscard]] bool has_begun() const { return progress_.held_since.has_value(); }
   [[nodiscard]] bool wants_lock(TimePoint now) const;
-  /// Whether the holder starts no further opening, because others may be waiting.
+  /// Whether the holder has used up its time. It then starts no further opening, because other clients may be waiting.
   [[nodiscard]] bool is_over(TimePoint now) const;
-  /// Whether no opening has ended for a while. They may then need minutes.
+  /// Whether openings are in flight and none has ended for a while. The server is then replaying logs, which can take
+  /// minutes.
   [[nodiscard]] bool has_slow_opening(TimePoint now) const { return now >= slow_at(); }
-  /// The number of shards to leave in the lock: a proven one, or the recorded one unless it is wrong.
+  /// The number of shards to store in the lock. It is the proven number, or else the record unless that is disproved.
   [[nodiscard]] std::optional<std::uint32_t> number() const;
-  /// Whether the client has proven another number than the lock has, and is the one to write it.
+  /// Whether the client must store a proven number in the lock. Any client corrects a wrong record, but only one that
+  /// has held the lock adds a missing record.
   [[nodiscard]] bool owes_record() const;
   [[nodiscard]] bool needs_search() const { return is_held_ && is_large() && !number(); }
 
  private:
   struct Progress {
-    std::optional<TimePoint> held_since{};  // the latest time that the client has got the lock
+    std::optional<TimePoint> held_since{};  // when the client last got the lock
     std::uint32_t checked = 0;              // the highest shard that step 1 has asked for
-    std::uint32_t next_shard = 1;           // of step 3
-    std::uint32_t highest_refused = 0;      // A shard that refuses its key exists, although no view lists it yet.
-    bool has_failed = false;                // A read has not reached its shard.
-    TimePoint resumes_at{};                 // the end of the latest pause, which a slow opening begins
+    std::uint32_t next_shard = 1;           // the next shard to open in step 3
+    std::uint32_t highest_refused = 0;      // A shard that has refused a read exists, even if no view lists it.
+    bool has_failed = false;                // A read of the opener has not reached its shard.
+    TimePoint resumes_at{};                 // when the pause after the latest slow opening ends
   };
 
   [[nodiscard]] std::uint32_t highest() const;
@@ -86,7 +92,7 @@ class ShardOpener {
   [[nodiscard]] bool awaits_proof(TimePoint now) const;
   [[nodiscard]] TimePoint lingers_until() const;
   [[nodiscard]] TimePoint slow_at() const;
-  [[nodiscard]] Duration longest_opening() const;
+  [[nodiscard]] Duration slow_opening_time() const;
 
   const ShardKnowledge& shards_;
   const Openings& openings_;
@@ -98,7 +104,7 @@ class ShardOpener {
   bool is_held_ = false;
   bool has_waiters_ = false;
   TimePoint last_opening_end_{};
-  std::optional<TimePoint> idle_since_;  // without an operation of the user
+  std::optional<TimePoint> idle_since_;  // since when the user has had no pending operation
 };
 
 }  // namespace norikv::core

@@ -19,7 +19,7 @@ struct GivenShards {
   bool is_pinned = false;  ///< The number is neither checked nor changed.
 };
 
-/// Without topology streams a number can't be checked.
+/// Without topology streams a given number can't be checked, so it counts as pinned.
 [[nodiscard]] inline GivenShards given_shards(const ClientOptions& options) {
   return {options.total_shards, options.total_shards && (options.pin_shards || !options.connection.watch_topology)};
 }

@@ -64,14 +64,15 @@ std::vector<std::uint64_t> NodeEvidence::on_view(const wire::LeaderView& view, b
   return proven;
 }
 
-/// The node may have been restarted unseen before its first view.
+/// The first view has come. The node may have been restarted unnoticed before it, so older answers are discarded.
 void NodeEvidence::begin(TimePoint now) {
   since_ = std::max(since_, now - server::shortest_restart);
   std::erase_if(served_, [this](const auto& each) { return each.second.asked < since_; });
   forget_answers();
 }
 
-/// False if the views lack the key's shard under every number, as an outdated view may.
+/// Lowers the upper bound with a served key. Returns false if the views list no shard that the key can be in, which
+/// happens with an outdated view.
 bool NodeEvidence::try_prove(std::uint64_t key) {
   if (!lists(jump_hash(key, *highest_ + 1))) return false;
   most_ = most_shards_for(key, *highest_ + 1, most_.value_or(ShardSearch::max_shards));

@@ -32,7 +32,7 @@ struct ShardRange {
 class NodeEvidence {
  public:
   NodeEvidence() = default;
-  /// `since`: answers to earlier requests may be from another process.
+  /// Answers to requests that were sent before `since` are ignored, because they may come from an earlier process.
   explicit NodeEvidence(TimePoint since) : since_(since) {}
 
   /// Whether the process has shown anything, even if that has been forgotten since.
@@ -52,9 +52,10 @@ class NodeEvidence {
   }
 
   // The number of shards.
-  /// The process has the key's shard.
+  /// The process has served the key, so the key's shard exists. Later views then bound the number of shards.
   void on_served(std::uint64_t key, TimePoint asked, TimePoint now);
-  /// Returns the served keys for which this view is proof. `is_one_node`: the address is not that of a balancer.
+  /// Returns the served keys that give an upper bound with this view, which is certain to list their shards.
+  /// `is_one_node` says that the node's address is not that of a load balancer.
   std::vector<std::uint64_t> on_view(const wire::LeaderView& view, bool is_one_node, TimePoint now);
   /// None until a view has listed a shard.
   [[nodiscard]] std::optional<std::uint32_t> highest() const { return highest_; }
@@ -65,15 +66,16 @@ class NodeEvidence {
   [[nodiscard]] std::optional<std::uint32_t> proof() const {
     return is_one_node_ && most_ && *most_ - 1 == highest_ ? most_ : std::nullopt;
   }
-  /// Of the latest view; true before the first one.
+  /// The argument of that name of the latest `on_view`. It is true before the first view.
   [[nodiscard]] bool is_one_node() const { return is_one_node_; }
-  /// Whether the key was served, and no view is proof of it yet.
+  /// Whether the key was served, and no view has come yet that is certain to list its shard.
   [[nodiscard]] bool awaits_proof(std::uint64_t key) const { return served_.contains(key); }
   [[nodiscard]] bool awaits_any_proof() const { return highest_ && !served_.empty(); }
   [[nodiscard]] bool is_full() const { return served_.size() >= max_served; }
 
  private:
-  // One key in n + 1 proves the number n, so these keys usually prove a number of up to a few hundred without a search.
+  // On a server with n shards, one key in n + 1 proves that number. So this many keys usually prove a number of up to a
+  // few hundred without a search.
   static constexpr std::size_t max_served = 1024;
   // Limits memory if the shard count is never found. To forget an answer only makes some requests wait for each other.
   static constexpr std::size_t max_answered = 65'536;

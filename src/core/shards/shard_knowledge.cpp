@@ -57,7 +57,7 @@ void ShardKnowledge::on_lock(std::size_t index, std::optional<std::uint32_t> sha
   follow_evidence(node);
 }
 
-/// Takes a number that is proven, and otherwise at least as many shards as views list.
+/// Sets `total` to a number that is proven or recorded. Without such a number, raises it to cover the listed shards.
 void ShardKnowledge::follow_evidence(const Node& node) {
   const ShardRange before = proven_;
   combine_evidence();
@@ -90,8 +90,9 @@ std::optional<std::uint32_t> ShardKnowledge::Node::record() const {
   return stored && possible.contains(*stored) ? stored : std::nullopt;
 }
 
-/// The number can change at a restart. So the record counts only once a view lists a second shard: the client that has
-/// opened it has also made the views list any shard beyond the record.
+/// The record as an upper bound on the number of shards. A restart can change the server's number, so the record counts
+/// only once a view lists a second shard. The client that opened that shard has checked the record first (step 1 of
+/// `ShardOpener`), so the views would also list a shard beyond the record if the server had one.
 std::uint32_t ShardKnowledge::Node::most_by_record() const {
   const std::optional<std::uint32_t> recorded = record();
   const bool is_checked = evidence.highest() > 0U || (evidence.highest() && recorded == 1U);
@@ -108,21 +109,23 @@ void ShardKnowledge::on_answer(std::size_t index, std::uint32_t shard, std::uint
 
 void ShardKnowledge::on_served(std::size_t index, std::uint64_t key, TimePoint asked, TimePoint now) {
   Node& node = node_at(index);
-  // A key tells nothing if it is in a listed shard even under the largest number. That is the usual case.
+  // A served key says nothing about the number of shards if it stays at or below the highest listed shard even under
+  // the largest possible number. That is the usual case.
   const std::uint32_t highest = node.evidence.highest().value_or(0);
   const std::uint32_t most = node.has_total || trusts_total(node) ? std::min(proven_.most, total_) : proven_.most;
   const bool may_tell = most > highest + 1 && !node.evidence.is_full() && jump_hash(key, most) > highest;
   if (may_tell || (search_ && key == search_->key)) node.evidence.on_served(key, asked, now);
 }
 
-/// Views need two seconds for a proof. So that a client with the right number is not slow for that long, it also draws
-/// a conclusion from answers: a key that is served without an election is in a shard that was open, and so below the
-/// recorded number, or below a hint that views list exactly. That is wrong only if another program has opened the key's
-/// shard since the last view, and the next one would then disprove the number.
+/// Views need two seconds to prove the number of shards, and until then many requests must wait for each other. To
+/// shorten that time, the client also bounds the number by `likely_most_`. A key that is served faster than an election
+/// is in a shard that was already open. That shard is below the record, or below a hint that views list exactly, and so
+/// the key's later shards do not exist. This conclusion is wrong only if another program has opened the key's shard
+/// since the last view, and the next view then disproves the number.
 void ShardKnowledge::on_opening_end(std::size_t index, const OpeningRequest& request, TimePoint now) {
   const Node& node = node_at(index);
   const Duration until_served = server::shortest_election + (request.writes ? server::fastest_commit : Duration{0});
-  // An answer that overtakes the first view is as prompt as the node can be.
+  // An answer that arrives before the node's first view can't have waited for an election.
   const bool is_prompt = !has_view(index) || now - request.asked < node.round_trip + until_served;
   has_opened_shard_ = has_opened_shard_ || !request.was_served || !is_prompt;
   const std::optional<std::uint32_t> number = lists_hint(node) ? total_ : node.record();
@@ -132,12 +135,14 @@ void ShardKnowledge::on_opening_end(std::size_t index, const OpeningRequest& req
   if (likely_most_ != before) ++revision_;
 }
 
-/// Never for one shard, which is what every new server lists.
+/// Whether there is no record, and views list exactly as many shards as the hint says. A hint of 1 does not count,
+/// because every server lists exactly one shard just after its start.
 bool ShardKnowledge::lists_hint(const Node& node) const {
   return !is_count_unknown_ && !node.record() && total_ > 1 && node.evidence.lists_exactly(total_);
 }
 
-/// A proxy may refuse everything for a moment, and the server behind it may then be a new one. So the node must answer.
+/// A refused stream alone is not enough. A proxy may refuse everything while its server restarts, and that server may
+/// then have another number of shards. So the node must have answered a request.
 bool ShardKnowledge::lacks_views_for_hint(std::size_t node) const {
   return is_unchecked_hint() && !has_views() && node_at(node).evidence.has_shown_anything();
 }
@@ -155,8 +160,8 @@ bool ShardKnowledge::on_search_refused() {
   return is_unchecked_hint();
 }
 
-/// A node also refuses if it can't create the shard. So a refusal is taken as proof of the shard only in a cluster
-/// that elects no leaders, which gives no other answer. Only `find_total_shards` can succeed in such a cluster.
+/// A node also answers NOT_LEADER if it can't create the shard. So that answer counts as proof of the key's shard only
+/// in a cluster that elects no leaders, where no other answer comes. Only `find_total_shards` can succeed there.
 void ShardKnowledge::on_refused(std::size_t node, std::uint64_t key, TimePoint asked, TimePoint now) {
   if (is_counting_ && has_peers_ && !has_leaders_) on_served(node, key, asked, now);
 }
@@ -179,7 +184,8 @@ void ShardKnowledge::on_possible_restart(std::size_t node, TimePoint now) {
   const Node former = std::exchange(node_at(node), {NodeEvidence{now}});
   const ShardRange proven_before = proven_;
   combine_evidence();
-  // Each request that fails with a broken connection is such a sign, but only the first one discards anything.
+  // Each request that fails with a broken connection reports a possible restart, but only the first report discards
+  // any evidence.
   const bool has_changed = former.evidence.has_shown_anything() || proven_ != proven_before;
   if (has_changed && has_uncertain_openings()) ++revision_;
 }
@@ -192,7 +198,7 @@ void ShardKnowledge::combine_evidence() {
     // Behind a balancer one node can serve a key while another sends the views, which gives too low an upper bound.
     // Such a bound may raise a warning about a configured count, but must not change the count.
     const bool counts = node.evidence.is_one_node() || (!is_count_unknown_ && !is_proven_);
-    // If nodes contradict each other, the listed shards count: they exist.
+    // An upper bound is ignored if another node lists a shard above it, because a listed shard certainly exists.
     if (counts && node.evidence.most() >= proven_.least) proven_.most = std::min(proven_.most, *node.evidence.most());
     if (!is_counting_ && node.most_by_record() >= proven_.least)
       proven_.most = std::min(proven_.most, node.most_by_record());
@@ -213,8 +219,8 @@ ShardRange ShardKnowledge::possible() const {
   return {is_suspect() ? proven_.least : total_, may_be_too_small ? std::min(proven_.most, likely_most_) : total_};
 }
 
-/// A key has been served whose shard under `total` no view lists yet. Either the next views list it, or they disprove
-/// `total`.
+/// A key has been served whose shard under `total` no view lists yet. The next views will either list that shard or
+/// disprove `total`.
 bool ShardKnowledge::is_suspect() const {
   return proven_.least < total_ && any_evidence([](const NodeEvidence& each) { return each.awaits_any_proof(); });
 }
@@ -232,7 +238,8 @@ bool ShardKnowledge::has_views() const {
   return any_evidence([](const NodeEvidence& each) { return each.highest().has_value(); });
 }
 
-/// Without views the smallest possible number would stay 1 for ever.
+/// If no views come, writes are queued by `total`. The smallest possible number would stay 1, so all writes would share
+/// one queue for ever.
 std::optional<ShardRange> ShardKnowledge::queueing_range() const {
   if (given_.is_pinned && is_disproved() && !may_have_balancer()) return proven_;
   if (!is_count_unknown_ || (!without_stream_.empty() && !has_views())) return std::nullopt;
@@ -247,7 +254,8 @@ std::uint32_t ShardKnowledge::shards_with_own_queue() const {
 
 // --- open shards ---
 
-/// A pinned number counts only where the lock and the views can't tell better: in a cluster, or without one of them.
+/// Whether openings rely on the user's number. They do so only if the lock and the views can't reveal the real number,
+/// which is the case in a cluster, before the lock has been read, and without views.
 bool ShardKnowledge::trusts_total(const Node& node) const {
   if (!relies_on_total() || node.record().value_or(total_) != total_) return false;
   return has_peers_ || node.lock == Lock::unread || is_stream_refused_ || (!without_stream_.empty() && !has_views());
@@ -296,8 +304,8 @@ bool ShardKnowledge::awaits_listing(std::uint64_t key, std::size_t nodes) const 
   return !has_it_open(new_node_.evidence) && !any_evidence(has_it_open);
 }
 
-/// Only the node's own evidence counts, because each node has a lock of its own. While another client holds that, the
-/// views can list any part of the shards, and confirm no hint.
+/// Only the node's own evidence counts, because each node has a lock of its own. While another client holds that
+/// lock, the views may list only some of the shards that it is opening, so they do not confirm a hint.
 bool ShardKnowledge::finds_open(std::size_t index, std::uint32_t shard, std::uint64_t key) const {
   const Node& node = node_at(index);
   ShardRange numbers = node.lock == Lock::unread ? proven_numbers(node) : numbers_for_openings(node);
@@ -318,7 +326,8 @@ std::optional<ShardOfKey> ShardKnowledge::locate(std::size_t index, std::uint64_
   const std::uint32_t most =
       std::min(proven_numbers(node).most, node.evidence.most().value_or(ShardSearch::max_shards));
   const std::uint32_t shard = jump_hash(key, most);
-  // To find a key of a shard takes as many tries as there are shards. A server with more than this would need 4 TiB.
+  // The caller searches for a key of this shard, which takes about `total` tries, so `total` is limited. A server with
+  // more shards than this limit would need 4 TiB of disk space.
   constexpr std::uint32_t most_in_practice = 16'384;
   if (!node.evidence.lists(shard)) return std::nullopt;
   return ShardOfKey{shard, std::min(most, std::max(most_in_practice, proven_.least))};
@@ -326,8 +335,8 @@ std::optional<ShardOfKey> ShardKnowledge::locate(std::size_t index, std::uint64_
 
 // --- the search ---
 
-/// A search can create shards, so it waits for what the client's own requests prove. It does not if views have ruled
-/// out the hint, because the user of an idle client should learn the right number too.
+/// A search can create shards, so it starts only after the user's requests have given an upper bound. It starts at once
+/// if views have ruled out the hint, because the user of an idle client should learn the right number too.
 bool ShardKnowledge::needs_search() const {
   if (is_search_wanted_) return !is_search_refused_ && !may_have_balancer();
   if (!may_change() || !(is_count_unknown_ || (is_unchecked_hint() && !is_search_refused_))) return false;
@@ -345,7 +354,7 @@ std::optional<std::string> ShardKnowledge::take_search_key(TimePoint now) {
   if (!search_) {
     search_ = Search{ShardSearch{highest, proven_.most, is_count_unknown_ ? 0 : total_}};
   } else if (search_->is_proven || (is_served() && search_->keys.is_progress(highest))) {
-    static_cast<void>(search_->keys.on_read(highest));  // the evidence has the result too
+    static_cast<void>(search_->keys.on_read(highest));  // `NodeEvidence` arrives at the same result.
   } else if (is_served() || now < search_->read_at) {
     return std::nullopt;
   }

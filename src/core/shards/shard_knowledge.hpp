@@ -21,26 +21,28 @@ namespace norikv::core {
 struct ShardOfKey {
   std::uint32_t shard = 0;
   std::uint32_t total = 1;
-  bool is_proven = true;  ///< Otherwise it rests on the user's number.
+  bool is_proven = true;  ///< Otherwise `total` is only the number that the user has given.
 };
 
 /// All that the client knows about shards: which numbers of them are possible, and which are open on each node. It
 /// combines the `NodeEvidence` of all nodes. Pure. Nodes are given by their index, and keys by their hash.
 ///
-/// Requests are routed with `total`. Without a given number, the shard count is *unknown* and `total` is only assumed.
-/// A given number is a *hint*, unless it is pinned. A number is *proven* once the evidence leaves no other, or if the
-/// lock for openings records it. It then replaces a hint. The count becomes unknown again when the evidence rules
-/// `total` out. In that state `total` only rises to cover the shards that views list, because their keys would
-/// otherwise go to the leaders of other shards.
+/// Requests are routed with `total`. If the user has given no number, the shard count is *unknown* and `total` is only
+/// assumed. A given number is a *hint*, unless it is pinned. A number is *proven* once the evidence leaves no other, or
+/// if the lock for openings stores it as its *record*. A proven number replaces a hint. The count becomes unknown again
+/// when the evidence rules `total` out. While the count is unknown, `total` only rises to cover the shards that views
+/// list, because the keys of those shards would otherwise go to the leaders of other shards.
 ///
-/// A wrong number for routing or queues costs only retries. A wrong one for openings loses data, so they allow for
-/// every number that is possible for the node's current process. They rely on a given number only if the client can't
-/// learn better. While the count is unknown, writes are queued by the smallest possible number, unless no views come.
+/// A wrong number for routing or queues costs only retries. A wrong number for openings loses data, so `may_open`
+/// allows for every number that is possible for the node's current process. It relies on a given number only if the
+/// client can't learn the real one. While the count is unknown, writes are queued by the smallest possible number,
+/// unless no views come.
 class ShardKnowledge {
  public:
   explicit ShardKnowledge(GivenShards given);
 
-  /// For `find_total_shards`: searches without waiting for other requests, and takes each address for one node.
+  /// For `find_total_shards`. The search then starts without waiting for the user's requests, and assumes that no
+  /// address is that of a load balancer.
   void start_counting() { is_counting_ = true; }
   /// Searches until the number is proven, whatever the user has given.
   void start_search() { is_search_wanted_ = true; }
@@ -53,13 +55,13 @@ class ShardKnowledge {
   void set_round_trip(std::size_t node, Duration time) { node_at(node).round_trip = time; }
   /// The node has refused its topology stream. Returns whether the client therefore begins to rely on its hint.
   [[nodiscard]] bool on_stream_refused(std::size_t node);
-  /// A read of the search was not permitted. Returns whether it was to check a hint.
+  /// A read of the search was not permitted. Returns whether that leaves a hint unchecked.
   [[nodiscard]] bool on_search_refused();
   /// The node's topology stream was refused, or has stayed silent.
   void on_no_stream(std::size_t node) {
     if (without_stream_.insert(node).second && has_uncertain_openings()) ++revision_;
   }
-  /// It has ended in another way, so the next one may bring views.
+  /// The node's topology stream has ended without a refusal, so its next stream may bring views.
   void on_stream_end(std::size_t node) {
     if (without_stream_.erase(node) > 0 && has_uncertain_openings()) ++revision_;
   }
@@ -79,7 +81,7 @@ class ShardKnowledge {
   /// Without a topology stream, a timeout may be the only sign of a restart.
   void on_timeout(std::size_t node, std::uint32_t shard);
   void on_possible_restart(std::size_t node, TimePoint now);
-  /// The key to read now, if the client's own requests have not proven the number. Call it after a view.
+  /// The key that the search should read now, if other requests have not proven the number. Call it after a view.
   [[nodiscard]] std::optional<std::string> take_search_key(TimePoint now);
   /// The node's lock for openings has been read.
   void on_lock(std::size_t node, std::optional<std::uint32_t> shards, bool is_free);
@@ -90,8 +92,9 @@ class ShardKnowledge {
   [[nodiscard]] bool can_prove(std::size_t node) const {
     return node_at(node).evidence.is_one_node() && !is_search_refused_;
   }
+  /// The record in the node's lock for openings.
   [[nodiscard]] std::optional<std::uint32_t> stored_in_lock(std::size_t node) const { return node_at(node).stored; }
-  /// The same, unless the node's views rule it out.
+  /// That record, unless the node's views rule it out.
   [[nodiscard]] std::optional<std::uint32_t> record_of(std::size_t node) const { return node_at(node).record(); }
   /// Whether `total` is proven for the node's current process.
   [[nodiscard]] bool has_proven_total(std::size_t node) const { return proven_numbers(node_at(node)).is_only(total_); }
@@ -107,30 +110,30 @@ class ShardKnowledge {
   [[nodiscard]] bool is_guess() const { return is_count_unknown_ && !given_.number; }
   /// Whether `total` is a hint that the evidence has neither proven nor ruled out, and that can be checked.
   [[nodiscard]] bool is_unchecked_hint() const { return !is_count_unknown_ && !is_proven_ && !relies_on_total(); }
-  /// The same, and the node has answered a request although no view has come.
+  /// Whether the hint is unchecked because no view has come, although the node has answered a request.
   [[nodiscard]] bool lacks_views_for_hint(std::size_t node) const;
-  /// Whether the hint is unchecked, and no answer has made it likely yet.
+  /// Whether the hint is unchecked, and no answer has made it likely yet. See `on_opening_end`.
   [[nodiscard]] bool is_doubtful_hint() const { return is_unchecked_hint() && has_uncertain_openings(); }
   [[nodiscard]] bool rules_out(std::uint32_t shards) const { return !proven_.contains(shards); }
-  /// Whether the evidence rules `total` out. That can last, if the number may not change.
+  /// Whether the evidence rules `total` out. That state lasts if `total` is pinned, or behind a load balancer.
   [[nodiscard]] bool is_disproved() const { return rules_out(total_); }
-  /// The numbers that the server may have. For a proven or pinned number that is only itself, unless the evidence
-  /// disproves it or is about to.
+  /// The numbers of shards that the server may have. If `total` is proven or pinned, the range holds only `total`,
+  /// unless the evidence disproves that number or is about to.
   [[nodiscard]] ShardRange possible() const;
-  /// Whether `total` gives the key its shard of the server, and all keys of that shard the same write queue. A hint
-  /// is taken to do so until there is a sign against it.
+  /// Whether the client is sure to route the key to the shard in which the server has it, and to put all writes of that
+  /// shard into one queue. A hint counts as sure until there is evidence against it.
   [[nodiscard]] bool is_certain(std::uint64_t key) const;
-  /// Whether a message would mislead by naming this shard: no view has shown it, and `total` is in doubt or excludes
-  /// it.
+  /// Whether an error message would mislead by naming this shard. It would if the shard is beyond `total`, or if
+  /// `total` is in doubt and no view has shown that the shard exists.
   [[nodiscard]] bool may_not_exist(std::uint32_t shard) const {
     return shard >= (is_count_unknown_ || is_disproved() ? proven_.least : total_);
   }
   /// Whether `total` is disproved, and only the user can correct it.
   [[nodiscard]] bool needs_correction() const { return is_disproved() && !(is_count_unknown_ && may_change()); }
-  /// While writes are not queued by `total`: the numbers from the smallest possible one, by which they are queued, to
-  /// the largest one that can give a key another shard.
+  /// Empty while writes are queued by `total`. Otherwise they are queued by `least`, the smallest possible number of
+  /// shards, and `most` is the largest number under which a key's shard may be computed.
   [[nodiscard]] std::optional<ShardRange> queueing_range() const;
-  /// The shards below this number have all their writes in the queue of the same number.
+  /// For each shard below the result, all writes of that shard are in the queue that has the shard's index.
   [[nodiscard]] std::uint32_t shards_with_own_queue() const;
   /// Changes whenever `total`, `queueing_range` or `may_open` may have changed for another reason than an answer.
   [[nodiscard]] std::uint64_t revision() const { return revision_; }
@@ -139,7 +142,8 @@ class ShardKnowledge {
   /// The shards that a request for the key may open on the node. Two requests can open the same shard exactly if their
   /// lists have a shard in common.
   [[nodiscard]] std::vector<std::uint32_t> may_open(std::size_t node, std::uint32_t shard, std::uint64_t key) const;
-  /// Whether a request for the key needs no lock. Unlike `may_open` this trusts a hint that views list exactly.
+  /// Whether the key's shard is open on the node, so that a request needs no lock. Unlike `may_open`, this function
+  /// trusts a hint if views list exactly that many shards.
   [[nodiscard]] bool finds_open(std::size_t node, std::uint32_t shard, std::uint64_t key) const;
   /// The shard of a key that the node has served; none until views prove it.
   [[nodiscard]] std::optional<ShardOfKey> locate(std::size_t node, std::uint64_t key) const;
@@ -148,7 +152,7 @@ class ShardKnowledge {
     const NodeEvidence& evidence = node_at(node).evidence;
     return evidence.has_shown_anything() && evidence.is_open(shard.shard, shard.total);
   }
-  /// False if `locate` would wait in vain.
+  /// False if `locate` will never have a result, because the node sends no views and the given number is not trusted.
   [[nodiscard]] bool can_locate(std::size_t node) const { return !lacks_stream(node) || trusts_total(node_at(node)); }
   [[nodiscard]] bool lacks_stream(std::size_t node) const { return without_stream_.contains(node); }
   /// Whether `may_open` allows for other numbers than `total` on any node.
@@ -173,7 +177,7 @@ class ShardKnowledge {
   enum class Lock : std::uint8_t { unread, taken, free };
   struct Node {
     NodeEvidence evidence;
-    bool has_total = false;  // `total` has been proven since its current process began to send views
+    bool has_total = false;  // `total` has been proven since the node's current process began to send views
     Duration round_trip{};
     Lock lock = Lock::unread;
     std::optional<std::uint32_t> stored{};  // in the lock
@@ -185,7 +189,7 @@ class ShardKnowledge {
     ShardSearch keys;
     std::uint64_t key = 0;  // the hash of `keys.key()`
     bool is_proven = false;
-    TimePoint read_at{};  // when it may be read, or read again after a failure
+    TimePoint read_at{};  // when the key may be read again, if its read has failed
   };
 
   [[nodiscard]] Node& node_at(std::size_t node);
@@ -212,16 +216,16 @@ class ShardKnowledge {
   bool is_count_unknown_;
   std::uint32_t last_known_;        // see `awaits_listing`; a restart does not lower it
   bool is_proven_ = false;          // a number has been proven at some time
-  bool is_stream_refused_ = false;  // and there are no views to check the hint with
+  bool is_stream_refused_ = false;  // A stream was refused, and there are no views to check the hint with.
   bool is_search_wanted_ = false;
   bool is_search_refused_ = false;
-  std::set<std::size_t> without_stream_;  // the nodes whose latest news was `on_no_stream`
+  std::set<std::size_t> without_stream_;  // the nodes whose latest stream was refused or silent
   bool is_counting_ = false;
   bool has_peers_ = false;    // the last view has listed several nodes
   bool has_leaders_ = false;  // any view has named a leader
   ShardRange proven_;
   std::uint32_t likely_most_ = ShardSearch::max_shards;  // see `on_opening_end`
-  bool has_opened_shard_ = false;                        // likewise
+  bool has_opened_shard_ = false;                        // see `on_opening_end`
   std::uint64_t revision_ = 0;
   std::vector<Node> nodes_;  // by index
   const Node new_node_{};

@@ -16,7 +16,7 @@ namespace {
 // this form with these properties.
 constexpr std::string_view survey_key = "norikv-shards/98294950";
 
-// How many keys are tried for one that creates no needless shard; about a millisecond.
+// So many keys are tried to find one that creates no needless shard. That takes about a millisecond.
 constexpr std::uint32_t keys_to_try = 20'000;
 
 /// The most shards with which the key stays in the shard that it has with `shards`.
@@ -47,7 +47,7 @@ std::uint32_t most_shards_for(std::uint64_t key, std::uint32_t listed, std::uint
 ShardSearch::ShardSearch(std::uint32_t highest, std::uint32_t most, std::uint32_t hint)
     : at_least_(highest + 1), hint_(hint) {
   existing_.insert(highest);
-  if (most < 2 * at_least_) at_most_ = most;  // then the survey would add nothing
+  if (most < 2 * at_least_) at_most_ = most;  // A read of `survey_key` would not narrow this range.
   if (hint_ >= at_least_)
     key_ = key_through(std::max(at_least_, hint_ - 1));
   else  // a server in use probably has its highest shard already

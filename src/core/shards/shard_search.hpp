@@ -18,8 +18,9 @@ inline constexpr std::string_view key_of_shard_0 = "vectors 266448";
 ///
 /// As the number of shards grows, jump hash moves a key through a fixed ascending sequence of shards; the key is in the
 /// last one that exists. A read creates that shard, and the server's views list it. So if n - 1 is still the highest
-/// listed shard after the read of a key whose sequence contains n, there are exactly n. Only that ends the search. All
-/// else serves to reach the highest shard with few reads, since each new shard costs 256 MiB of disk.
+/// listed shard after the read of a key whose sequence contains n, there are exactly n shards. Only such a read ends
+/// the search. The other reads serve to reach the highest shard with few reads, since each new shard costs 256 MiB of
+/// disk.
 ///
 /// For example, a new server has 4 shards, and its first view lists only shard 0.
 ///
@@ -42,7 +43,8 @@ class ShardSearch {
 
   /// The key to read next.
   [[nodiscard]] const std::string& key() const { return key_; }
-  /// Whether this is the new shard that the read may have created, so that no later view is needed.
+  /// Whether `highest` is a new shard that the read of `key` may have created. The search can then go on without
+  /// waiting for a later view.
   [[nodiscard]] bool is_progress(std::uint32_t highest) const;
   /// Takes a view that `is_progress`, or was made after the read. Returns the number of shards once it is proven.
   [[nodiscard]] std::optional<std::uint32_t> on_read(std::uint32_t highest);
@@ -52,7 +54,8 @@ class ShardSearch {
 
   std::uint32_t at_least_;
   std::uint32_t hint_;
-  std::optional<std::uint32_t> at_most_;  // not certain: `is_progress` may have seen another program's shard
+  std::optional<std::uint32_t>
+      at_most_;  // It can be wrong, if `is_progress` has seen a shard that another program opened.
   std::set<std::uint32_t> existing_{0};
   std::string key_;
 };

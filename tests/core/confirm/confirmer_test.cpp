@@ -16,7 +16,7 @@ struct Part : test::CoreParts {
   }
 
   ShardKnowledge shards{{.number = 4, .is_pinned = true}};
-  MeasuredOffsets measured{shards, env.random, OwnKeys::unused};
+  MeasuredOffsets measured{shards, env.random};
   Confirmer confirmer{env, shards, measured, 3};
   core::Operation& put = add(wire::Method::put);
 };

@@ -66,7 +66,7 @@ struct World {
 
   ShardKnowledge shards;
   util::Random random{1};
-  MeasuredOffsets offsets{shards, random, OwnKeys::used};
+  MeasuredOffsets offsets{shards, random};
   TimePoint now{1h};
   std::map<std::string, Entry> keys;
   std::uint64_t epoch = 0;

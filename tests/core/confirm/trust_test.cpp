@@ -87,7 +87,7 @@ TEST_CASE("With an unknown shard count, equal versions suspend the trust until t
   };
   core::Environment env{with(Confirm::automatic), 1};
   std::optional<core::ShardKnowledge> number{std::in_place, core::GivenShards{}};
-  core::MeasuredOffsets measured{*number, env.random, core::OwnKeys::unused};
+  core::MeasuredOffsets measured{*number, env.random};
   core::Confirmer confirmer{env, *number, measured, 1};
   const TimePoint start{1h};
   core::CallRecord call;

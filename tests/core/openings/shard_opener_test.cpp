@@ -48,7 +48,8 @@ struct World {
 
 }  // namespace
 
-TEST_CASE("The holder opens all shards of a small server, and keeps the lock until a missing or wrong record is corrected") {
+TEST_CASE(
+    "The holder opens all shards of a small server, and keeps the lock until a missing or wrong record is corrected") {
   const std::uint32_t total = GENERATE(1U, 4U, 7U, 32U);
   const auto recorded = GENERATE(as<std::optional<std::uint32_t>>{}, std::nullopt, 2, 9);
   CAPTURE(total, recorded);

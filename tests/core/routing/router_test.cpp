@@ -13,7 +13,7 @@ struct Part : test::CoreParts {
 
   Calls calls{env, 3};
   Openings openings{env, cluster.shard_knowledge()};
-  OpeningLocks locks{env, cluster, operations, openings, OwnKeys::unused};
+  OpeningLocks locks{env, cluster, operations, openings};
   Router router{env, cluster, calls, openings, locks};
 };
 

@@ -27,7 +27,7 @@ Answer held(int writes) {
 }
 
 struct Locking : Script {
-  explicit Locking(const ClientOptions& options = with_lock()) : Script(options, 1, core::OwnKeys::used) {}
+  explicit Locking(const ClientOptions& options = with_lock()) : Script(options) { own_keys.reset(); }
 
   /// Answers each request for the lock in this way, for so long or until there is another request, which it returns.
   std::optional<OnWire> answer_lock(const Answer& with, Duration time) {

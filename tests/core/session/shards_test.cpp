@@ -23,8 +23,7 @@ constexpr WriteOptions unconfirmed{.in_flight_per_shard = 1, .confirm = Confirm:
 class OneShard {
  public:
   explicit OneShard(WriteOptions writes = unconfirmed)
-      : session_({.nodes = {"a:1"}, .total_shards = 16, .timeout = 1min, .writes = writes}, 1, {},
-                 core::OwnKeys::unused) {
+      : session_({.nodes = {"a:1"}, .total_shards = 16, .timeout = 1min, .writes = writes}, 1) {
     session_.start(now_);
     settle();
     show_view();
@@ -33,8 +32,7 @@ class OneShard {
   /// A client from a URL, whose only view has not shown the shard count.
   struct UnknownCount {};
   explicit OneShard(UnknownCount /*tag*/)
-      : session_({.nodes = {"a:1"}, .timeout = 1min, .writes = {.confirm = Confirm::automatic}}, 1, {},
-                 core::OwnKeys::unused) {
+      : session_({.nodes = {"a:1"}, .timeout = 1min, .writes = {.confirm = Confirm::automatic}}, 1) {
     session_.start(now_);
     settle();
     show_view();
@@ -42,14 +40,13 @@ class OneShard {
 
   /// A client without a number of shards, which has not received a view.
   struct WithoutView {};
-  explicit OneShard(WithoutView /*tag*/)
-      : session_({.nodes = {"a:1"}, .timeout = 1min, .writes = unconfirmed}, 1, {}, core::OwnKeys::unused) {
+  explicit OneShard(WithoutView /*tag*/) : session_({.nodes = {"a:1"}, .timeout = 1min, .writes = unconfirmed}, 1) {
     session_.start(now_);
     settle();
   }
   /// A client from a URL, which gets no views.
   enum class Stream { refused, silent, turned_off };
-  explicit OneShard(Stream stream) : session_(from_url(stream), 1, {}, core::OwnKeys::unused) {
+  explicit OneShard(Stream stream) : session_(from_url(stream), 1) {
     session_.start(now_);
     settle();
     if (stream == Stream::refused) refuse_stream();
@@ -171,6 +168,7 @@ class OneShard {
     if (const auto* const watch = std::get_if<core::StartWatch>(&action)) stream_ = watch->id;
     const auto* const call = std::get_if<core::Call>(&action);
     if (call == nullptr) return;
+    if (std::optional<core::Reply> reply = own_keys_.answer(*call)) return session_.on_reply(std::move(*reply), now_);
     if (call->method == wire::Method::put) {
       in_flight_.emplace(wire::stored_by(*call->payload).value, call->id);
       return;
@@ -185,6 +183,7 @@ class OneShard {
   }
 
   core::Session session_;
+  test::OwnKeyServer own_keys_;
   TimePoint now_ = TimePoint{} + 1h;
   core::WatchId stream_{};
   std::uint64_t last_id_ = 0, epoch_ = 0, index_ = 0;

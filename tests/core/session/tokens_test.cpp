@@ -90,7 +90,8 @@ TEST_CASE("A stream that is refused the token does not keep requests to other no
 }
 
 TEST_CASE("A wrong token fails an operation although each stream is refused sooner than the read of the lock") {
-  Script script{with_tokens(watched_nodes(1)), 1, core::OwnKeys::used};
+  Script script{with_tokens(watched_nodes(1))};
+  script.own_keys.reset();
   const auto read = script.get(1);
   for (const TimePoint end = script.now() + 2s; read.pending() && script.now() < end; script.wait(10ms)) {
     if (!script.asked.empty()) {
@@ -104,7 +105,8 @@ TEST_CASE("A wrong token fails an operation although each stream is refused soon
 }
 
 TEST_CASE("A token that a stream has refused is not sent if no operation has waited for the lock") {
-  Script script{with_tokens(watched_nodes(1)), 1, core::OwnKeys::used};
+  Script script{with_tokens(watched_nodes(1))};
+  script.own_keys.reset();
   script.give_token("wrong");
   script.claims(0, {0});
   script.end_stream(0);
@@ -119,7 +121,8 @@ TEST_CASE("A token that a stream has refused is not sent if no operation has wai
 }
 
 TEST_CASE("If the lock's read is refused for a token that has been renewed since, the lock is read again") {
-  Script script{with_tokens(watched_nodes(1)), 1, core::OwnKeys::used};
+  Script script{with_tokens(watched_nodes(1))};
+  script.own_keys.reset();
   const auto read = script.get(1);
   script.give_token("stale");
   script.asked.clear();

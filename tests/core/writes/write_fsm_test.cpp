@@ -36,7 +36,7 @@ struct Part : test::CoreParts {
 
   Capacity capacity{env.options.limits};
   WritePipeline pipeline{env.options.writes, env.timers, capacity};
-  MeasuredOffsets measured{cluster.shard_knowledge(), env.random, OwnKeys::unused};
+  MeasuredOffsets measured{cluster.shard_knowledge(), env.random};
   Confirmer confirmer{env, cluster.shard_knowledge(), measured, 3};
 };
 

@@ -22,11 +22,12 @@ FlowHost::FlowHost(const Scenario& scenario, Agenda& agenda, Trace& trace, Serve
       guarantees_(guarantees),
       mutation_(mutation),
       network_(scenario, client, agenda, trace, servers, *this),
-      session_(scenario.options, scenario.seed + (std::uint64_t{client} << 40U), {}, scenario.own_keys),
+      session_(scenario.options, scenario.seed + (std::uint64_t{client} << 40U)),
       admission_(scenario.options.limits, session_.leader_table(), scenario.options.nodes.size()),
       flow_(
           scenario.options, session_, admission_, [&agenda] { return agenda.now(); },
           [this](const std::string& node) { return mutated(network_.traffic(node_of_address(node).value())); }) {
+  private_keys_.denies_measurements = true;
   if (scenario.stays) session_.expect_program_to_stay();
   post([this] { session_.start(agenda_.now()); });
 }
@@ -191,6 +192,8 @@ void FlowHost::execute(core::Action& action) {
 void FlowHost::send(core::Call call) {
   const std::size_t node = node_of_address(call.address).value();
   if (trace_.on()) trace_("client {}: call {} to node {}: {}", client_, number(call.id), node, describe(call));
+  if (std::optional<core::Reply> reply = scenario_.has_private_own_keys ? private_keys_.answer(call) : std::nullopt)
+    return post([this, reply = std::move(*reply)]() mutable { session_.on_reply(std::move(reply), agenda_.now()); });
   if (is_for_own_key(call)) own_calls_.emplace(call.id, node);
   driver_.time_out_at(call.id, call.deadline);
   call.deadline = call.server_deadline();

@@ -13,6 +13,7 @@
 #include "simulation/guarantees/flow_guarantees.hpp"
 #include "simulation/loop.hpp"
 #include "simulation/network.hpp"
+#include "support/own_key_server.hpp"
 
 namespace norikv::simulation {
 
@@ -86,6 +87,7 @@ class FlowHost final : private NetworkSink, private test::Driver::Host {
   flow::Flow flow_;
   test::Driver driver_{*this, scenario_.options, session_, &flow_, [this] { return agenda_.now(); }};
   Loop loop_{agenda_, driver_, [this] { guarantees_.on_idle(); }};
+  test::OwnKeyServer private_keys_;
   std::uint64_t next_id_ = 1;
   std::map<core::CallId, std::size_t> own_calls_;  // the nodes of the calls in flight that are for own keys
 };

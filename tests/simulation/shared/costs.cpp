@@ -76,7 +76,8 @@ void run_open_server(Deployment& deployment, Dice& dice) {
   deployment.finish();
   deployment.pass(1s);
 
-  // At a distance the first turn can end before views have proven the number. The next program without one records it.
+  // At a distance the first holder can release the lock before views have proven the number. The next program without
+  // one records it.
   bool lacks_record = !recorded_in(deployment.stored(util::lock_key).value_or(""));
   for (int left = 4; left > 0; --left) {
     const std::deque<SharedGuarantees::Request>& requests = deployment.guarantees().requests();

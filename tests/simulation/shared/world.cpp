@@ -69,7 +69,7 @@ void run_shared(std::uint64_t seed, Tracing tracing, SharedDefect defect, Report
   Dice dice{seed, 3000};
   const Situation situation = situation_of(seed);
   Scenario scenario = draw_shared(seed, situation, dice);
-  if (defect == SharedDefect::no_own_keys) scenario.own_keys = core::OwnKeys::unused;
+  scenario.has_private_own_keys = defect == SharedDefect::private_own_keys;
   scenario.awaits_openings = defect != SharedDefect::cancels_openings;
   report.scenario = fmt::format("shared: {}, {} shards that open in {}, latency {} + {}{}",
                                 situation_names.at(std::to_underlying(situation)), scenario.cluster.total_shards,
@@ -97,7 +97,7 @@ void run_shared(std::uint64_t seed, Tracing tracing, SharedDefect defect, Report
     case Situation::denied_reader:
       return run_denied_reader(deployment, dice);
     case Situation::lone:
-      scenario.own_keys = core::OwnKeys::unused;
+      scenario.has_private_own_keys = true;
       Deployment reference{scenario, Tracing::off, report};
       return run_lone_program(deployment, reference, dice);
   }
