@@ -192,8 +192,8 @@ class Client {
   ///   not seen. The update then runs `function` on that entry, and corrects its write within the same commit. If that
   ///   is too late or fails, or `function` keeps the entry, the update fails with `precondition_failed`,
   ///   `maybe_applied` and the cause `concurrent_write`.
-  /// - Two updates that store identical bytes within about 5 ms, as plain counters can, both succeed, and one is lost.
-  ///   So can two in the commit of a correction. Let each value name its writer.
+  /// - Two updates with identical bytes, as of a plain counter, can both succeed while one is lost. That happens if
+  ///   their writes arrive within about 5 ms, or in the commit of a correction. Let each value name its writer.
   /// - After a pause of the server an update can be applied twice: the client takes a stored write for lost, and calls
   ///   `function` again. Where that matters, record an id of the change in the value, and keep a value that has it.
   /// Errors: as `put`; `precondition_failed` if no round succeeded; `invalid_argument` if `function` returns an invalid

@@ -2,7 +2,7 @@ import { inspect } from 'node:util';
 import { isUint8Array } from 'node:util/types';
 
 import { copy, isDetached } from './buffers';
-import { isDuration, milliseconds } from './durations';
+import { isDuration, isTemporal, milliseconds } from './durations';
 import { invalid, NorikvError, unsent } from './errors';
 import type {
   Backoff, Bytes, ClientOptions, GetOptions, IndexOptions, MemberListOptions, PutManyOptions, PutOptions, ReadOptions,
@@ -216,6 +216,7 @@ function mustBe(name: string, expected: string, value: unknown): NorikvError {
 /** Never quotes a string, because even a short word may be a password. */
 function shown(value: unknown): string {
   if (typeof value === 'string') return 'this string';
+  if (isTemporal(value)) return value.toString();
   return typeof value === 'object' ? kindOf(value) : inspect(value);
 }
 

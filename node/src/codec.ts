@@ -3,7 +3,7 @@ import { inspect } from 'node:util';
 import { isArrayBufferView, isBoxedPrimitive, isDate, isMap, isNumberObject, isSet } from 'node:util/types';
 
 import { checkBytes, checkNotDetached, isBytes, kindOf, typeError, wrongType } from './checks';
-import { invalid } from './errors';
+import { invalid, withKey } from './errors';
 import { hasInexactNumber } from './json_numbers';
 import type { Bytes, DefaultEncoding } from './options';
 
@@ -49,14 +49,14 @@ export class Codec {
   }
 }
 
-/** A key or a property for a message. `inspect` passes the characters that reorder text or separate lines. */
-function quoted(name: Bytes): string {
+/** A property for a message. `inspect` passes the characters that reorder text or separate lines. */
+function quoted(name: string): string {
   const escaped = (character: string) => `\\u${character.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')}`;
   return inspect(name, { breakLength: Number.POSITIVE_INFINITY }).replace(/[\p{Bidi_Control}\u2028\u2029]/gu, escaped);
 }
 
 function lossError(key: Bytes, problem: string): Error {
-  return Object.assign(invalid(`the update would lose data, because the value of the key ${quoted(key)} ${problem}`), { key });
+  return withKey(invalid(`the update would lose data, because the key's value ${problem}`), key);
 }
 
 function jsonText(name: string, value: unknown): string {
@@ -99,11 +99,14 @@ function isLostInJson(value: unknown, isElement: boolean): boolean {
   return isMap(value) || isSet(value) || Error.isError(value) || isArrayBufferView(value) || Object.keys(value).length === 0;
 }
 
-/** Throws a SyntaxError that names the key. It omits the parser's error, which quotes the value. */
-export function parse(key: Bytes, text: string): unknown {
+/**
+ * Throws a SyntaxError that has the key as a property. Its message has the key's `index` in a list, if there is one. It omits
+ * the parser's error, which quotes the value.
+ */
+export function parse(key: Bytes, text: string, index?: number): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    throw Object.assign(new SyntaxError(`the value of the key ${quoted(key)} is not JSON`), { key });
+    throw withKey(new SyntaxError(`the value of the key ${index === undefined ? '' : `at index ${index} `}is not JSON`), key);
   }
 }

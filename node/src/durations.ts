@@ -3,7 +3,7 @@ import type { Duration } from './options';
 const week = 7 * 24 * 60 * 60 * 1000;
 
 /** The tag also matches a duration of a polyfill, or of another context such as Jest's sandbox. */
-function isTemporal(value: unknown): value is Temporal.Duration {
+export function isTemporal(value: unknown): value is Temporal.Duration {
   return typeof value === 'object' && value !== null && Reflect.get(value, Symbol.toStringTag) === 'Temporal.Duration';
 }
 

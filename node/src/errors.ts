@@ -57,7 +57,10 @@ export class NorikvError extends Error {
   readonly shard: number | null;
   /** The first and the latest requests, at most 16. `console.log(error)` omits this property. */
   readonly attempts: Attempt[];
-  /** The key, if the error concerns one: the string that was passed, or a copy of the bytes. Logging the error prints it. */
+  /**
+   * The key, if the error concerns one: the string that was passed, or a copy of the bytes. A key can hold personal data,
+   * so this property is not enumerable, and neither logging nor `JSON.stringify` shows it.
+   */
   declare readonly key?: Bytes;
 
   constructor(error: NativeError, options?: { cause?: unknown }) {
@@ -125,7 +128,7 @@ export class BulkError extends NorikvError {
       attempts: first.attempts ?? [],
     }, 'cause' in first ? { cause: first.cause } : {});
     this.stopped = stopped !== null;
-    Object.defineProperty(this, 'result', { enumerable: false });  // as `attempts`
+    Object.defineProperty(this, 'result', { enumerable: false });  // It has keys, and can be long.
   }
 }
 
@@ -163,7 +166,13 @@ export function aborted(signal: AbortSignal, error = cancelled): AbortError {
 /** Converts a `NativeError` to the matching error class. Returns any other value unchanged. */
 export function toError(error: unknown, signal?: AbortSignal, key?: Bytes): unknown {
   if (isError(error) || typeof error !== 'object' || error === null) return error;
-  return Object.assign(errorOf(error as NativeError, signal), key === undefined ? {} : { key });
+  const converted = errorOf(error as NativeError, signal);
+  return key === undefined ? converted : withKey(converted, key);
+}
+
+/** Gives an error the property `key`, as `NorikvError.key` describes it. */
+export function withKey<Thrown extends Error>(error: Thrown, key: Bytes): Thrown {
+  return Object.defineProperty(error, 'key', { value: key, writable: true, configurable: true });
 }
 
 function errorOf(native: NativeError, signal: AbortSignal | undefined): NorikvError {

@@ -25,7 +25,7 @@ export function getMany(calls: Calls, codec: Codec, keys: Bytes[], options: With
         const index = next++;
         const key = keys[index];
         const found = calls.runPart(calls.reads, key, 0, { timeout, signal }, starter(calls, key, encoding, consistency, 0), key);
-        values[index] = await decoded(key, encoding, found);
+        values[index] = await decoded(key, encoding, found, index);
       }
     } finally {
       next = keys.length;  // After a failure, no further key is read.
@@ -42,12 +42,12 @@ function starter(calls: Calls, key: Bytes, encoding: DefaultEncoding, consistenc
   return (timeout, id) => calls.native.get(key, timeout, id, encoding === 'buffer' ? form : form + asText, consistency);
 }
 
-function decoded(key: Bytes, encoding: DefaultEncoding, found: Promise<unknown>): Promise<unknown> {
-  return encoding === 'json' ? parsed(key, found as Promise<string | Entry<string> | null>) : found;
+function decoded(key: Bytes, encoding: DefaultEncoding, found: Promise<unknown>, index?: number): Promise<unknown> {
+  return encoding === 'json' ? parsed(key, found as Promise<string | Entry<string> | null>, index) : found;
 }
 
-async function parsed(key: Bytes, pending: Promise<string | Entry<string> | null>): Promise<unknown> {
+async function parsed(key: Bytes, pending: Promise<string | Entry<string> | null>, index?: number): Promise<unknown> {
   const found = await pending;
   if (found === null) return null;
-  return typeof found === 'string' ? parse(key, found) : { ...found, value: parse(key, found.value) };
+  return typeof found === 'string' ? parse(key, found, index) : { ...found, value: parse(key, found.value) };
 }

@@ -40,6 +40,12 @@ test('a Temporal.Duration limits each kind of call', bounded, async (t) => {
   assert.equal((await pending).code, 'CLOSED');
 });
 
+test('the refusal of a Temporal.Duration shows its value', async (t) => {
+  const client = support.client(t, options);
+  for (const text of ['-PT1S', 'PT0S', 'P1M'])
+    await assert.rejects(client.get('a', { timeout: time(text) }), { message: new RegExp(`, not ${text}$`) });
+});
+
 test('a Temporal.Duration is the timeout of a client', async (t) => {
   const client = support.client(t, `norikv://${await support.silentNode(t)}?timeout=1h`, { timeout: short });
   await assert.rejects(client.get('a', { signal: AbortSignal.timeout(bounded.timeout) }), { code: 'DEADLINE_EXCEEDED' });

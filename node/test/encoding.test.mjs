@@ -50,19 +50,17 @@ test('the error for a value that is not JSON shows nothing of that value', async
   const errors = await Promise.all(calls.map(support.failure));
   errors.push((await client.watchKey('no JSON').next()).value.error);
   for (const error of errors) {
-    assert.deepEqual([error.name, error.message], ['SyntaxError', "the value of the key 'no JSON' is not JSON"]);
-    assert.doesNotMatch(inspect(error), /\[2J|hunter/);
+    assert.deepEqual([error.name, error.key], ['SyntaxError', 'no JSON']);
+    assert.match(error.message, /^the value of the key (at index 0 )?is not JSON$/);
+    assert.doesNotMatch(inspect(error), /\[2J|hunter|no JSON/);
   }
 });
 
-test('a message escapes the control characters of a key or a property', async (t) => {
+test('a message escapes the control characters of a property', async (t) => {
   const client = support.client(t, plainUrl, { encoding: 'json' });
-  const key = 'caf\u00e9\u202e\u2028\u2066\x9b\x1b';
+  const property = 'caf\u00e9\u202e\u2028\u2066\x9b\x1b';
   const escaped = { message: /'caf\u00e9\\u202E\\u2028\\u2066\\x9B\\x1B'/ };
-  await client.put(key, Buffer.from([0xff]), { encoding: 'buffer' });
-  await assert.rejects(client.get(key), { ...escaped, key });
-  await assert.rejects(client.update(key, () => '', { encoding: 'utf8' }), { ...escaped, key });
-  await assert.rejects(client.put('a', { [key]: Number.NaN }), escaped);
+  await assert.rejects(client.put('a', { [property]: Number.NaN }), escaped);
 });
 
 test('an update fails instead of storing what its decoding has damaged', async (t) => {

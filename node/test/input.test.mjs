@@ -5,6 +5,7 @@ import { PassThrough, Readable } from 'node:stream';
 import { ReadableStream } from 'node:stream/web';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
+import { inspect } from 'node:util';
 
 import { Client } from 'norikv';
 import { serve } from 'norikv/testing';
@@ -142,17 +143,40 @@ test('a stopped bulk call lists every entry that it has taken from its source', 
   assert.deepEqual(aborted.result, { succeeded: 0, failed: [], notTried: [{ index: 0, key: 'first' }], taken: 1 });
 });
 
-test('errors name their key, without the prefix', async (t) => {
+test('errors have their key, without the prefix', async (t) => {
   const client = support.client(t, { ...options, keyPrefix: 'named/' });
   await client.putMany([['good', '{}'], ['bad', '']]);
-  const notJson = { name: 'SyntaxError', key: 'bad', message: /'bad'/ };
-  await assert.rejects(client.getMany(['good', 'bad'], json), notJson);
+  const notJson = { name: 'SyntaxError', key: 'bad' };
+  await assert.rejects(client.getMany(['good', 'bad'], json), { ...notJson, message: /at index 1 / });
   await assert.rejects(client.getEntry('bad', json), notJson);
   await assert.rejects(client.update('bad', () => 1, json), notJson);
   await assert.rejects(client.put('good', '', { ifAbsent: true }), { name: 'PreconditionError', key: 'good' });
   const key = 'k'.repeat(1024);
   for (const call of [() => client.getMany(['good', key]), () => client.remove(key), () => client.update(key, () => '')])
     await assert.rejects(call, { code: 'INVALID_ARGUMENT', key });
+});
+
+test('logging or serialising an error does not show its key', async (t) => {
+  const client = support.client(t, options);
+  const key = 'reset/user@example.com/SECRET';
+  const tooLong = key.repeat(100);
+  await client.put(key, Buffer.from([0xff]));
+  const errors = await Promise.all([
+    client.put(key, 'b', { ifAbsent: true }),
+    client.get(key, json),
+    client.getMany([key], json),
+    client.update(key, () => '', { encoding: 'utf8' }),
+    client.get(tooLong),
+    client.putMany([[tooLong, '']]),
+    client.putMany([[key, 7]]),
+  ].map(support.failure));
+  errors.push((await client.watchKey(key, json).next()).value.error, (await client.watchMany([key], json).next()).value.error);
+  errors.push(errors[5].result.failed[0].error);
+  for (const error of errors) {
+    assert.match(error.key ?? error.result.failed[0].key, /SECRET/);
+    for (const form of [error, { ...error }, structuredClone(error), JSON.stringify(error)])
+      assert.doesNotMatch(inspect(form, { depth: null }), /SECRET/);
+  }
 });
 
 test('serve checks its options', async () => {

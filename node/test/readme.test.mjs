@@ -13,7 +13,7 @@ const readme = readFileSync(new URL('node_modules/norikv/README.md', import.meta
 const programs = [...readme.matchAll(/^```js\n(.*?)^```/gms)].map(([, text]) => text);
 const serviceProgram = readFileSync(new URL('node_modules/norikv/examples/settings_service.mjs', import.meta.url), 'utf8');
 const { url } = await support.cluster();
-const start = `import { BulkError, Client } from 'norikv'; const client = new Client('${url}');`;
+const start = `import { Client } from 'norikv'; const client = new Client('${url}');`;
 
 function programWith(word) {
   const program = programs.find((text) => text.includes(word));
@@ -31,11 +31,39 @@ async function outputOf(word, before, after = '') {
 test('the counter of the README names its writer, and refuses a value that is not a number', async () => {
   assert.match(await outputOf('.update(', `${start} await client.put('visits', '41 by another');`), /^42 by .+:\d+\n$/);
   await assert.rejects(outputOf('.update(', `${start} await client.put('visits', 'many');`), /Error: the counter is missing/);
+  await assert.rejects(outputOf('.update(', `${start} await client.remove('visits');`), /Error: the counter is missing/);
 });
 
 test('the bulk write of the README stores its entries', async () => {
   const output = await outputOf('.putMany(', `${start} const users = [{ id: 7 }];`, "console.log(String(await client.get('user:7')));");
   assert.equal(output, '{"id":7}\n');
+});
+
+test('the bulk write of the README reports the entries that have failed, and passes on other errors', async () => {
+  const output = await outputOf('.putMany(', `${start} const users = [{ id: 7 }, { id: 8, age: Number.NaN }];`);
+  assert.match(output, /^putMany ended with 1 succeeded, 1 failed.* \[ 1 \]\n$/);
+  await assert.rejects(outputOf('.putMany(', `${start} const users = null;`), /TypeError/);
+});
+
+test('the claim of the README gives a job to its first worker, also when that worker tries again', async () => {
+  const output = await outputOf('function claim', start, "for (const worker of ['a', 'b', 'a']) console.log(await claim('job/2', worker));");
+  assert.equal(output, 'true\ntrue\nfalse\ntrue\n');
+});
+
+test('the claim of the README is lost after a concurrent write, and fails if its outcome is not known', async () => {
+  const claimAfter = (error, owner) => outputOf('function claim', `
+    const facts = { code: 'precondition_failed', message: 'of the put', reason: null, attempts: [] };
+    const client = { put: async () => { throw ${error}; }, get: async () => ${owner} };`);
+  assert.equal(await claimAfter("new PreconditionError({ ...facts, reason: 'concurrent_write' })", 'assert.fail()'), 'false\n');
+  await assert.rejects(claimAfter("new NorikvError({ ...facts, code: 'unavailable' })", "'another'"), /NorikvError: of the put/);
+  await assert.rejects(claimAfter('new PreconditionError(facts)', 'null'), /PreconditionError: of the put/);
+});
+
+test('the watch of the README warns of an outage, and does not reload at its end', async () => {
+  const before = `
+    const client = { watchKey: () => [{ change: 'interrupted', error: { message: 'down' } }, { change: 'resumed' }] };
+    const reload = () => console.log('reloaded');`;
+  assert.equal(await outputOf('reload(', before), 'down\n');
 });
 
 test('the watch of the README begins with the defaults', async () => {
@@ -109,6 +137,7 @@ test('the worker of the README reports a version, or an error with its code and 
   const { id, error } = await replyOf(`norikv://${await support.cutOnce(t, host, 'marker')}${search}&writes=ordered`);
   assert.deepEqual([id, error.code, error.maybeApplied], [7, 'UNAVAILABLE', true]);
   assert.ok(error.message);
+  assert.equal(error.key, undefined);
 });
 
 test('the tracing of the README reports a call', async () => {

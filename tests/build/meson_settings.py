@@ -84,6 +84,14 @@ class Installed(MesonParent):
         for target in ("libfmt.a", "libprotobuf.so", "/protoc.p", "libxxhash.a", "libz.a"):
             self.assertNotIn("-Werror", compile_command(self.build, target))
 
+    def test_flags_of_fmt(self) -> None:
+        """the wrap of fmt gives no flag to the C and assembly files of a parent that uses it"""
+        self.unpack("fmt")
+        self.write("own.c", "")
+        self.configure(wraps=["fmt"], after="add_languages('c')\nexecutable('own', 'own.c', dependencies: dependency('fmt'))")
+        self.assertIn("subprojects/fmt-", compile_command(self.build, "own.p"))
+        self.assertNotRegex(compile_command(self.build, "own.p"), " --?include")
+
     def test_own_werror(self) -> None:
         """-Dnorikv:werror=true works, unless Meson can't tell it from the parent's option, which a message then says"""
         said = self.configure("-Dnorikv:werror=true")

@@ -26,6 +26,7 @@ from end_to_end import LIMIT, Case, Running, environment, free_port, report, run
 
 
 OLD = '{"key":"old","value":"","left_by":"norikv import"}\n'
+MARK = '{"keys":"incomplete","left_by":"norikv import"}\n'
 
 
 def table(count: int) -> bytes:
@@ -175,19 +176,37 @@ class Import(WithServer):
             stdout, _ = process.communicate(timeout=LIMIT)
             self.assertEqual(process.returncode, code)
             self.assertRegex(stdout, rb"\AStored [01] entr")
-            self.assertNotIn("old", Path(self.left).read_text())
+            self.assertEqual(Path(self.left).read_text()[:len(OLD + MARK)], OLD + MARK if code else "")
 
     def test_incomplete_failed_file(self) -> None:
-        """neither the error nor the help advises to import a file of --failed that is old or incomplete"""
+        """a file of --failed that would not complete the load keeps its entries, and is refused until its mark is deleted"""
         content = table(2) + b"oops\nz,1\n"
+        no_token = ["--url", f"norikvs://{self.server.addresses[0]}?tls_ca={self.left}.missing"]
+        for cause, arguments, code in (("a malformed file", [*self.url, self.file(content)], 2), ("a malformed pipe", [*self.url, "-"], 4),
+                                       ("a missing file", [*self.url, self.left + ".missing"], 2), ("no client", [*no_token, "-"], 2)):
+            for before in (OLD, OLD[:-1], ""):
+                with self.subTest(cause=cause, before=before):
+                    Path(self.left).write_text(before)
+                    for _ in range(2):
+                        self.assertEqual(run("import", *arguments, "--failed", self.left, stdin=content)[0], code)
+                    self.assert_failure(2, "delete this line to load", *self.url, "import", self.left)
+                    self.assertEqual(run(*self.url, "get", "old")[0], 1)
+                    self.assertEqual(Path(self.left).read_text(), (OLD if before else "") + MARK)
         Path(self.left).write_text(OLD)
-        code, _, stderr = run(*self.url, "import", self.file(content), "--failed", self.left)
-        self.assertEqual((code, Path(self.left).read_text()), (2, OLD))
-        self.assertNotIn("left to import", stderr)
-        code, _, stderr = run(*self.url, "import", "-", "--failed", self.left, stdin=content)
-        self.assertEqual(code, 4)
-        self.assertIn("left to import, but lacks what follows the entry in line 3", stderr)
-        self.assertNotIn(b"||", run("import", "--help")[1])
+        self.assertEqual(run(*self.url, "import", self.left)[0], 0)
+        self.assertEqual(run(*self.url, "get", "old")[0], 0)
+
+    def test_killed_import(self) -> None:
+        """the file of --failed is marked while a file is imported, and half a line does not make it foreign"""
+        Path(self.left).write_text(OLD + OLD[:9])
+        self.server.process.send_signal(signal.SIGSTOP)
+        process = self.start("import", self.file(table(1)), "--failed", self.left)
+        self.wait_until(lambda: Path(self.left).read_text() == OLD + OLD[:9] + "\n" + MARK)
+        process.kill()
+        process.wait(LIMIT)
+        self.server.process.send_signal(signal.SIGCONT)
+        self.assertEqual(run(*self.url, "import", self.file(table(1)), "--failed", self.left)[0], 0)
+        self.assertEqual(Path(self.left).read_text(), "")
 
     def test_failed_file(self) -> None:
         """--failed does not overwrite the input, and is empty after a complete load"""
@@ -203,6 +222,7 @@ class Import(WithServer):
         for content in ("key,value\na,1\n", '{"key":"a","value":"1","note":""}\n', '{"key":"a","value":"1"}\n', OLD + "a line of a log\n"):
             Path(self.left).write_text(content)
             self.assert_failure(2, "--failed would overwrite", *self.url, "import", "--failed", self.left, name)
+            self.assert_failure(2, "can't read", *self.url, "import", "--failed", self.left, name + ".missing")
             self.assertEqual(Path(self.left).read_text(), content)
         with open(self.left, "ab") as log:
             self.assertEqual(self.start("import", name, "--failed", "/dev/stderr", stderr=log.fileno()).wait(LIMIT), 0)

@@ -4,13 +4,15 @@ import os
 import pty
 import re
 import resource
+import shutil
 import signal
+import time
 import unittest
 from pathlib import Path
 
-from start_script import REFUSED, WithStandIns, hard_limit, lock, write
+from start_script import REFUSED, RELEASE, WithStandIns, hard_limit, lock, write
 
-from programs import listens, main, wait_until
+from programs import ROOT, listens, main, wait_until
 
 
 class Output(WithStandIns):
@@ -84,13 +86,14 @@ class Proxy(WithStandIns):
         self.assertEqual(sorted(os.listdir(self.script.data)), ["haproxy.cfg", "lock"])
 
     def test_shortened_token(self) -> None:
-        """a token that HAProxy would cut short at a $ causes a warning, which does not show it"""
+        """a token that HAProxy would cut short at a $ is refused, with a message that does not show it"""
         (self.folder / "fail-trial").touch()  # ends each run early
-        for token, warns in [('"Bearer ab$secret"', True), ('"Bearer ${secret}"', True), ("'Bearer ab$secret'", False),
-                             (r'"Bearer ab\$secret"', False), ('"Bearer ${TOKEN}"', False)]:
+        start = "global\n  setenv OWN a\n  presetenv PRESET b\n# setenv secret c\n  setenv secrets d\n"
+        for token, is_cut in [('"Bearer ab$secret"', True), ('"Bearer ${secret}"', True), ("'Bearer ab$secret'", False),
+                              (r'"Bearer ab\$secret"', False), ('"Bearer ${TOKEN}"', False), ('"Bearer $OWN${PRESET}"', False)]:
             with self.subTest(token):
-                self.refused("can't start", NORIKV_PROXY_CONFIG=self.config(f"acl known hdr(a) {token}\n"), TOKEN="set")
-                self.assertEqual("single quotes" in self.script.log(), warns)
+                self.refused("single quotes" if is_cut else "can't start", status=REFUSED if is_cut else 1,
+                             NORIKV_PROXY_CONFIG=self.config(f"{start}acl known hdr(a) {token}\n"), TOKEN="set")
                 self.assertNotIn("secret", self.script.log())
 
     def test_placeholder_token(self) -> None:
@@ -101,6 +104,30 @@ class Proxy(WithStandIns):
             file.write_text("acl known hdr(a) 'Bearer a#b' 'Bearer REPLACE-WITH-A-SECRET' # change it\n")
             self.refused("replace the published token", status=REFUSED, NORIKV_PROXY_CONFIG=path)
         self.start(NORIKV_PROXY_CONFIG=self.config("# REPLACE-WITH-A-SECRET\nacl known hdr(a) 'Bearer ab' # was REPLACE-WITH-A-SECRET\n"))
+
+
+class Programs(WithStandIns):
+    def test_older_command(self) -> None:
+        """a command of an earlier release is refused before anything is written, and one of a later release is accepted"""
+        major, minor, patch = map(int, RELEASE.split("."))
+        self.assertIn(f"\nrelease={RELEASE} ", (ROOT / "deploy" / "norikv-start").read_text())
+        for version in ("0.9.11", f"{major}.{minor - 1}.{patch + 1}", "of another project"):
+            (self.folder / "version").write_text(version)
+            self.refused(f"is of release {version}|is not the command", status=REFUSED)
+            self.assertFalse(self.script.data.exists())
+        (self.folder / "version").write_text(f"{major}.{minor + 100}.0")
+        self.start()
+
+    def test_idle(self) -> None:
+        """while the server runs, Perl is started once a second"""
+        starts = self.folder / "starts"
+        (self.folder / "perl").write_text(f"#!/bin/sh\necho >>'{starts}'\nexec {shutil.which('perl')} \"$@\"\n")
+        (self.folder / "perl").chmod(0o755)
+        self.start()
+        starts.write_text("")
+        began = time.monotonic()
+        wait_until(lambda: len(starts.read_text()) >= 5, "five logs have been read")
+        self.assertGreater(time.monotonic() - began, 2)
 
 
 class Privacy(WithStandIns):

@@ -5,7 +5,7 @@ usage: stand_in.py FOLDER ROLE ARGUMENTS...
 While FOLDER/hold-ROLE exists, the server has no signal handler and `warm` does not end. With FOLDER/fail-ROLE it fails.
 While FOLDER/opening exists, `warm` notes each signal and waits. The server logs the text of FOLDER/first-words when it
 starts, and that of FOLDER/last-words when it ends. A proxy on another address than that in FOLDER/address is the
-script's trial, which has no events. With FOLDER/fail-trial no proxy can start.
+script's trial, which has no events. With FOLDER/fail-trial no proxy can start. FOLDER/version has the command's version.
 """
 
 import os
@@ -53,6 +53,9 @@ def accepts(address: str) -> bool:
         return probe.connect_ex((host, int(port))) == 0
 
 
+if "--version" in arguments:
+    print("norikv", (folder / "version").read_text())
+    sys.exit(0)
 if "-c" in arguments:
     sys.exit((folder / "fail-check").exists())
 if role == "proxy":

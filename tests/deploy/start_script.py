@@ -1,6 +1,7 @@
 """Runs deploy/norikv-start, with all its addresses on 127.0.0.1."""
 
 import contextlib
+import json
 import os
 import subprocess
 import sys
@@ -11,6 +12,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "real"))
 from programs import PATIENCE, ROOT, Case, environment, listens, wait_until  # noqa: E402
 from proxies import reserved_address  # noqa: E402
 
+RELEASE = json.loads((ROOT / "package.json").read_text())["version"]
 REFUSED = 78  # the exit code that tells systemd not to try again
 REPLAY_LIMIT = 73_819_750  # the most that a shard replays without harm; a write counts as its key, its value and 64 bytes
 ENTRY_LIMIT = 131_062  # the most that a key and its value may have together
@@ -102,6 +104,7 @@ class WithStandIns(Case):
             (self.folder / program).chmod(0o755)
         (self.folder / "events").touch()
         (self.folder / "first-words").touch()
+        (self.folder / "version").write_text(RELEASE)
         self.report_free_space(10**7)  # the stand-in needs none
         self.script = self.use(StartScript(self.folder))
         (self.folder / "address").write_text(self.script.address)

@@ -88,19 +88,31 @@ def types(app):
     return "TypeScript accepts what the types allow, and nothing else", done.returncode == 0, done.stdout
 
 
+# What the snippets of the manual take from the reader's program. The types of the package are not among these names.
+READERS_NAMES = """
+declare const client: import('norikv').Client;
+declare const users: { id: number }[];
+declare const defaults: unknown;
+declare function reload(settings: unknown): Promise<void>;
+declare function rebalance(members: { id: string }[]): Promise<void>;
+declare function reconnect(host: string | undefined, port: string | undefined): Promise<void>;
+"""
+
+
 def readme_types(app):
-    """Compiles the TypeScript of the README with the types of the web, which are stricter about a Buffer than Node's."""
+    """Checks each snippet by itself, with the types of the web, which are stricter about a Buffer than Node's."""
     modules = folder / "package" / "node_modules"
     blocks = re.findall(r"^```(js|ts)\n(.*?)^```", (ROOT / "node" / "README.md").read_text(), re.MULTILINE | re.DOTALL)
-    # Users copy the counter and the duration into TypeScript too.
-    snippets = [text for language, text in blocks if language == "ts" or ".update(" in text or "Temporal" in text]
-    program = app / "readme" / "snippets.mts"
-    program.parent.mkdir()
-    program.write_text("import type { Client } from 'norikv';\ndeclare const client: Client;\n" + "".join(snippets))
-    options = ["--strict", "--module", "nodenext", "--target", "es2026", "--lib", "es2026,esnext.disposable,esnext.temporal,dom", "--typeRoots", modules / "@types"]
-    command = [modules / ".bin" / "tsc", "--noEmit", "--skipLibCheck", *options, program]
+    snippets = app / "readme"
+    snippets.mkdir()
+    (snippets / "names.d.ts").write_text(READERS_NAMES)
+    for number, (language, text) in enumerate(blocks, 1):
+        (snippets / f"snippet{number}.m{language}").write_text(text)
+    options = ["--strict", "--allowJs", "--checkJs", "--module", "nodenext", "--target", "es2026", "--types", "node",
+               "--lib", "es2026,esnext.disposable,esnext.temporal,dom", "--typeRoots", modules / "@types"]
+    command = [modules / ".bin" / "tsc", "--noEmit", "--skipLibCheck", *options, *sorted(snippets.iterdir())]
     done = subprocess.run(command, check=False, cwd=app, capture_output=True, text=True)
-    return "the TypeScript of the README compiles, and so do its counter and its duration", bool(snippets) and done.returncode == 0, done.stdout
+    return "every snippet of the README passes a strict check of its types", bool(blocks) and done.returncode == 0, done.stdout
 
 
 def lint():

@@ -162,8 +162,8 @@ With confirm=never the server can lose writes, and the exit code is 4 only if th
 that. Run `verify` after such an import, and repeat such a `del`.
 
 After an error or a signal, --failed saves the entries that are not known to be stored, as JSON Lines.
-That file completes the load only if the error ends with "left to import". Otherwise it lacks the rest
-of the input, or is still that of an earlier run: repeat the import. It needs none of the options that
+Import that file to complete the load. If it would not do so, as after a malformed input, it keeps its
+old entries and gets a line that makes `import` refuse it. The file needs none of the options that
 described the input. Do not reformat it or join it with others. --failed replaces only an empty file
 or one that it has written. It makes the file as private as the input, and warns if it can't.
 

@@ -34,19 +34,40 @@ std::optional<int> own_stream(const std::string& path) {
   return std::nullopt;
 }
 
-/// Whether the file holds nothing, or only the entries that an import has left.
-bool may_replace(const std::string& path) {
+struct Content {
+  bool is_foreign = false;  ///< It holds something other than the entries that an import has left.
+  bool ends_with_mark = false;
+  bool lacks_line_end = false;
+};
+
+bool is_replaceable_kind(const std::string& path) {
   struct stat status {};
-  if (::stat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode) || status.st_size == 0 || own_stream(path))
-    return true;
+  return ::stat(path.c_str(), &status) == 0 && S_ISREG(status.st_mode) && !own_stream(path);
+}
+
+Content content_of(const std::string& path) {
+  struct stat status {};
+  if (!is_replaceable_kind(path) || ::stat(path.c_str(), &status) != 0 || status.st_size == 0) return {};
   std::ifstream file(path, std::ios::binary);
+  Content content;
+  // An import that was killed may have left half a line at the end, which a later import has followed with the mark.
+  bool is_cut = false;
   std::string line;
   for (bool is_first = true; file.peek() == '{' && std::getline(file, line); is_first = false) {
-    // An import that was killed may have left half a line at the end.
-    const bool may_be_cut = !is_first && file.eof();
-    if (!is_left_entry(line) && !may_be_cut) return false;
+    content.ends_with_mark = line == incomplete_mark;
+    content.lacks_line_end = file.eof();
+    if (is_cut && !content.ends_with_mark) return {.is_foreign = true};
+    is_cut = !is_left_entry(line);
+    if (is_cut && is_first) return {.is_foreign = true};
   }
-  return file.eof();
+  content.is_foreign = !file.eof() || (is_cut && !content.lacks_line_end);
+  return content;
+}
+
+/// What must be appended so that the file ends with the mark, in a line of its own.
+std::string missing_mark(const Content& content) {
+  const std::string line_end = content.lacks_line_end ? "\n" : "";
+  return content.ends_with_mark ? line_end : fmt::format("{}{}\n", line_end, incomplete_mark);
 }
 
 /// The permissions that a copy of the input may have if it belongs to `group`. A pipe may carry anything.
@@ -59,19 +80,25 @@ mode_t permitted_mode(const EntryFile& input, gid_t group) {
   return owner | members | others;
 }
 
-}  // namespace
-
-void FailedFile::check(const std::string& path, const EntryFile& input) {
+void check(const std::string& path, const EntryFile& input) {
   if (is_open_as(input.descriptor(), path))
     throw usage_failure("--failed names the file that is imported, which would be overwritten: choose another");
-  if (may_replace(path)) return;
+  if (!content_of(path).is_foreign) return;
   throw usage_failure(
       fmt::format("--failed would overwrite {}, which does not hold the entries left by an import: choose another "
                   "name, or remove it",
                   path));
 }
 
+}  // namespace
+
+void FailedFile::mark_existing(const std::string& path) {
+  const Content content = content_of(path);
+  if (is_replaceable_kind(path) && !content.is_foreign) std::ofstream(path, std::ios::app) << missing_mark(content);
+}
+
 FailedFile::FailedFile(std::string path, const EntryFile& input, Work& work) : path_(std::move(path)) {
+  check(path_, input);
   const std::optional<int> stream = own_stream(path_);
   const int descriptor = stream
                              ? ::dup(*stream)
@@ -84,28 +111,57 @@ FailedFile::FailedFile(std::string path, const EntryFile& input, Work& work) : p
   const bool others_may_read = (status.st_mode & ~permitted & (S_IRGRP | S_IROTH)) != 0;
   if (is_replaced_ && others_may_read && ::fchmod(descriptor, status.st_mode & permitted) != 0)
     work.warn(system_failure(fmt::format("--failed: can't make {} as private as the input", path_), errno).message);
+  // An early mark also covers an import that is killed. But the source of a pipe may be this file.
+  if (is_replaced_ && !input.is_pipe()) mark();
+}
+
+FailedFile::~FailedFile() { mark(); }
+
+void FailedFile::mark() {
+  if (!std::exchange(needs_mark_, false)) return;
+  static_cast<void>(std::fflush(file_.get()));
+  static_cast<void>(std::fputs(missing_mark(content_of(path_)).c_str(), file_.get()));
+  static_cast<void>(std::fflush(file_.get()));
 }
 
 void FailedFile::write(const WriteReport& report, EntryFile& input, Work& work) {
   const BulkResult& result = report.result;
-  if (is_replaced_ && ::ftruncate(::fileno(file_.get()), 0) != 0) throw unwritable();
+  if (!report.outcome) work.start("saving", [this] { return Progress{entries_}; });
+  // A regular file has been checked already, but the rest of a pipe may be malformed.
+  if (!report.outcome && input.is_pipe()) read_input(input, work, [](const Record&) {});
+  if (!unread_ || report.has_lost_writes) {
+    mark();
+  } else if (is_replaced_) {
+    if (::ftruncate(::fileno(file_.get()), 0) != 0) throw unwritable();
+    needs_mark_ = true;
+  }
+
   std::vector<std::uint64_t> listed;
   listed.reserve(result.failed.size() + result.not_tried.size());
   for (const BulkResult::Failed& entry : result.failed) listed.push_back(entry.index);
   for (const BulkResult::NotTried& entry : result.not_tried) listed.push_back(entry.index);
   std::ranges::sort(listed);
   if (!report.outcome) {
-    work.start("saving", [this] { return Progress{entries_}; });
-    input.rewind();
-    unread_ = attempt([&] {
-      for (std::uint64_t index = 0; const std::optional<Record> record = input.next(); ++index) {
-        if (index >= result.taken || std::ranges::binary_search(listed, index)) add(*record);
-        last_line_ = record->line;
-        work.draw();
-      }
+    read_input(input, work, [&, index = std::uint64_t{0}](const Record& record) mutable {
+      if (index >= result.taken || std::ranges::binary_search(listed, index)) add(record);
+      ++index;
     });
   }
   if (std::fflush(file_.get()) != 0 || std::ferror(file_.get()) != 0) throw unwritable();
+  if (unread_) needs_mark_ = false;
+}
+
+/// Visits the input's entries from the first one on, until its end or the first error.
+void FailedFile::read_input(EntryFile& input, Work& work, const std::function<void(const Record&)>& visit) {
+  input.rewind();
+  Outcome<void> read = attempt([&] {
+    while (const std::optional<Record> record = input.next()) {
+      visit(*record);
+      last_line_ = record->line;
+      work.draw();
+    }
+  });
+  if (!read) unread_ = std::move(read);
 }
 
 std::string FailedFile::advice(const EntryFile& input) const {

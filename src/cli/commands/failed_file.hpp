@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "cli/commands/bulk_write.hpp"
@@ -9,15 +10,21 @@
 
 namespace norikv::cli {
 
-/// The file of --failed. It keeps its old content until the end, because a pipe may still be reading it. Its functions
-/// throw a `Failure`.
+/// The file of --failed. Its old entries are replaced only by a list that completes the load, and only at the end,
+/// because a pipe may still be reading them. If the import ends in any other way, the file gets the `incomplete_mark`.
+/// Its functions throw a `Failure`.
 class FailedFile {
  public:
-  /// Refuses the input itself, and any file that holds something other than the entries left by an earlier import.
-  static void check(const std::string& path, const EntryFile& input);
+  /// For an import that can't open its input. It leaves a file that is missing, or that no import has written, as it
+  /// is.
+  static void mark_existing(const std::string& path);
 
-  /// Opens or creates the file, and makes it as private as the input.
+  /// Opens or creates the file, and makes it as private as the input. Refuses the input itself, and any file that holds
+  /// something other than the entries left by an earlier import.
   FailedFile(std::string path, const EntryFile& input, Work& work);
+  FailedFile(const FailedFile&) = delete;
+  FailedFile& operator=(const FailedFile&) = delete;
+  ~FailedFile();
 
   /// Writes the entries that were not stored, in the order of the input, so that the last of equal keys still wins.
   void write(const WriteReport& report, EntryFile& input, Work& work);
@@ -27,12 +34,15 @@ class FailedFile {
   [[nodiscard]] std::string advice(const EntryFile& input) const;
 
  private:
+  void mark();
+  void read_input(EntryFile& input, Work& work, const std::function<void(const Record&)>& visit);
   void add(const Record& record);
   [[nodiscard]] Failure unwritable() const;
 
   const std::string path_;
   File file_;
   bool is_replaced_ = false;  // false for a pipe, a device, stdout and stderr
+  bool needs_mark_ = true;
   std::uint64_t entries_ = 0;
   std::uint64_t last_line_ = 0;
   Outcome<void> unread_;  // why the input could not be read to its end

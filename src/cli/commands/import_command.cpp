@@ -21,9 +21,8 @@ void check_only(EntryFile& input, Work& work) {
                                 : fmt::format("Checked {}; nothing was sent.\n", counted(entries, "entry")));
 }
 
-void load_file(const Import& import, Client& client, EntryFile& input, Work& work) {
-  if (import.failed) FailedFile::check(*import.failed, input);
-  if (import.failed) input.keep_copy();
+void load_file(const Import& import, Client& client, EntryFile& input, std::optional<FailedFile>& failed, Work& work) {
+  if (failed) input.keep_copy();
   DiskWarning disk_warning{client, import.target, work};
   RecordSource source{[&] {
     std::optional<Record> record = input.next();
@@ -34,8 +33,6 @@ void load_file(const Import& import, Client& client, EntryFile& input, Work& wor
     if (work.stop().requested()) checked.error().message += " during the check; nothing was sent";
     throw std::move(checked.error());
   }
-  std::optional<FailedFile> failed;
-  if (import.failed) failed.emplace(*import.failed, input, work);
   input.on_idle = [&source] {
     if (source.on_idle) source.on_idle();
   };
@@ -73,6 +70,7 @@ void load_file(const Import& import, Client& client, EntryFile& input, Work& wor
 
 Outcome<void> run(const Import& import, Format format) {
   Outcome<File> file = EntryFile::open(import.input.path);
+  if (!file && import.failed && !import.dry_run) FailedFile::mark_existing(*import.failed);
   if (!file) return tl::unexpected(std::move(file.error()));
   Work work{format};
   EntryFile input{std::move(*file), import.input, work};
@@ -80,10 +78,15 @@ Outcome<void> run(const Import& import, Format format) {
     work.stop().listen();
     return attempt([&] { check_only(input, work); });
   }
+  std::optional<FailedFile> failed;
+  const Outcome<void> opened = attempt([&] {
+    if (import.failed) failed.emplace(*import.failed, input, work);
+  });
+  if (!opened) return opened;
   Outcome<Client> client = connect(import.target, options_for_writes(import.target, import.allow_large));
   if (!client) return tl::unexpected(std::move(client.error()));
   work.begin_with(*client, import.target);
-  return work.end_with(*client, attempt([&] { load_file(import, *client, input, work); }));
+  return work.end_with(*client, attempt([&] { load_file(import, *client, input, failed, work); }));
 }
 
 }  // namespace norikv::cli

@@ -103,12 +103,21 @@ std::string json_value(const JsonFields& object, const InputOptions& options) {
   throw missing_field(Part::value, object, options);
 }
 
+bool has_field(const JsonFields& object, std::string_view name, std::string_view value) {
+  for (std::size_t index = 0; index < object.names.size(); ++index) {
+    if (object.names[index] == name && object.values[index].text == value) return true;
+  }
+  return false;
+}
+
 void check_left_mark(const JsonFields& object, LeftMark mark) {
-  if (mark == LeftMark::optional) return;
-  bool is_marked = false;
-  for (std::size_t index = 0; index < object.names.size(); ++index)
-    is_marked |= object.names[index] == left_mark_name && object.values[index].text == left_mark_value;
-  if (is_marked == (mark == LeftMark::required)) return;
+  const bool is_marked = has_field(object, left_mark_name, left_mark_value);
+  if (is_marked && has_field(object, incomplete_mark_name, incomplete_mark_value)) {
+    throw InputError{object.line,
+                     "this file of --failed would not complete its import, and may have entries of an earlier one: "
+                     "repeat that import, or delete this line to load the entries anyway"};
+  }
+  if (mark == LeftMark::optional || is_marked == (mark == LeftMark::required)) return;
   throw InputError{
       object.line,
       is_marked
