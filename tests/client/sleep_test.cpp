@@ -67,6 +67,19 @@ TEMPLATE_TEST_CASE("A sleep for the longest time of a unit lasts until the close
   CHECK(endings == Endings{"closed"});
 }
 
+TEST_CASE("A sleep with a callback and a grace period take the longest time of a unit for no limit") {
+  const Cluster cluster = start();
+  Guest guest{cluster};
+  const ReadyOutcome slept;
+  guest->sleep(std::chrono::seconds::max(), slept.callback());
+  REQUIRE(guest.ready());
+  const PutOutcome written;
+  guest->put("key", "value", written.callback());
+  REQUIRE(guest.close({.grace = std::chrono::seconds::max()}));
+  CHECK(ended(slept) == "closed");
+  CHECK(ended(written) == "ok");
+}
+
 TEST_CASE("A sleep fails when the client closes, without using up the grace period") {
   const Cluster cluster = start();
   Guest guest{cluster};

@@ -23,6 +23,17 @@ bool corrects(const OnWire& request, const OnWire& earlier) {
   return earlier.corrects || put.if_match().index() > earlier_put.if_match().index();
 }
 
+/// A hash that is in this shard whenever the server has it, and otherwise in shard 0, which is always open. A request
+/// for it can open only that shard, whatever the client knows about the number of shards. Each seed gives another hash.
+std::uint64_t hash_of_shard(std::uint32_t shard, std::uint64_t seed) {
+  // Jump hash multiplies its state by a constant and adds 1 before each jump, and a small state makes the last jump.
+  const auto previous = [](std::uint64_t state) { return (state - 1) * 16'133'697'096'952'638'549ULL; };
+  for (std::uint64_t last = seed >> 24U;; ++last) {
+    const std::uint64_t hash = shard == 0 ? previous(last) : previous(previous(last));
+    if (jump_hash(hash, core::ShardSearch::max_shards) == shard) return hash;
+  }
+}
+
 }  // namespace
 
 Answer written(std::uint64_t index, std::uint64_t term) {
@@ -174,6 +185,7 @@ Submitted Script::submit(core::Request request, Duration timeout, std::string ke
   request.submitted = now_;
   request.trace = trace;
   if (request.key == 0) request.key = key_hash(key);
+  if (options_.pin_shards) request.key = hash_of_shard(request.shard, request.key);
   // The session takes the hash of a served key as evidence of the number of shards, so it must fit the shard.
   while (jump_hash(request.key, core::first_shard_count(options_.total_shards)) != request.shard) ++request.key;
   submitted_.push_back(submitted);

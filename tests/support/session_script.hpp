@@ -24,6 +24,7 @@
 //   script.wait(250ms);
 //   CHECK(write.succeeded());
 //
+// The session is that of a real client, with the lock for openings. The script answers the lock's requests by itself.
 // The script checks the session's invariants after every step: see `Script::check_start` and `Script::deliver`.
 namespace norikv::test {
 
@@ -36,6 +37,10 @@ inline constexpr wire::Method a_search = wire::Method::vector_search;
 inline constexpr wire::Method a_vector_get = wire::Method::vector_get;
 inline constexpr wire::Method a_snapshot = wire::Method::snapshot_shard;
 inline constexpr wire::Method a_transfer = wire::Method::transfer_shard;
+
+/// For so long a client sends no request that may open a shard to a node that has not sent a view. Shard 0 is always
+/// open.
+inline constexpr Duration wait_for_first_view = core::OpeningLock::longest_wait_for_view;
 
 // --- nodes ---
 

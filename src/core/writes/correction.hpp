@@ -79,8 +79,8 @@ class Correction {
   FirstWrite first_;
   Version other_;
   int awaited_ = 1;
-  Answer answer_ = Answer::refused;        // the one that permits the most effect
-  TimePoint answered_{};                   // the last
+  Answer answer_ = Answer::refused;  // Of the answers to earlier requests, the one that is furthest from `refused`.
+  TimePoint answered_{};             // the last
   std::optional<TimePoint> acknowledged_;  // the first
   TimePoint settled_{};
   bool is_repeated_ = false;

@@ -259,7 +259,8 @@ void WriteFsm::renew_idempotency_key(const WriteContext& context) {
 // --- 5. the correction of an overwrite ---
 
 /// The write's commit comes an interval after the other entry's, and so at least that long after the key was last seen
-/// unchanged. The server sees that on the arrival of a version, and the client a round trip before it sends the write.
+/// unchanged. For a write that requires a version, that is when the write arrives, because the server then compares the
+/// version. For a condition that only the client checks, it is a round trip before the write was sent.
 std::optional<TimePoint> WriteFsm::on_recheck(const WriteContext& context, const std::optional<Entry>& found,
                                               TimePoint asked) {
   const TimePoint sent = confirmation_.sent();

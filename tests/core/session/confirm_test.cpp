@@ -174,6 +174,7 @@ TEST_CASE("An update whose value was lost to somebody else's goes round again, a
 
 TEST_CASE("An update that was lost is written again as it was decided, if the key is as it was") {
   Confirming script;
+  script.own_keys->offset = -1;
   const auto update = script.update(0, store_more);
   script.before(missing());
   script.acknowledge(1);
@@ -182,6 +183,7 @@ TEST_CASE("An update that was lost is written again as it was decided, if the ke
   script.before(missing());
   script.acknowledge(2);
   script.read_back(found("+", 1));
+  script.wait(150ms);  // The client measures the offset.
   REQUIRE(update.succeeded());
   CHECK(update.updated()->rounds == 1);
 }

@@ -175,6 +175,7 @@ TEST_CASE("A leader that a view names releases those who wait, and calls the pro
 
 TEST_CASE("A get that probes is not called off by a view, and its late refusal sends it to the leader") {
   Script script{watched_nodes(2)};
+  script.claims(0, {}, {6});
   const auto read = script.get(6);
   const auto probe = script.expect(a_get, 0);
   script.wait(1ms);
@@ -187,6 +188,7 @@ TEST_CASE("A get that probes is not called off by a view, and its late refusal s
 
 TEST_CASE("A get that probes and pauses goes to the leader as soon as a view names it") {
   Script script{watched_nodes(1)};
+  script.claims(0, {});
   const auto read = script.get(6);
   script.answer(script.expect(a_get, 0), not_leader());
   CHECK(script.quiet());
@@ -223,10 +225,10 @@ TEST_CASE("A search with no other node left pauses before it asks the node that 
 
 TEST_CASE("A search leaves out nodes that are down") {
   Script script{watched_nodes(3)};
-  take_down(script, 1);
-  static_cast<void>(script.put(4));
+  take_down(script, 0);
+  static_cast<void>(script.put(0));
+  script.answer(script.expect(a_get, 1), not_leader());
   script.answer(script.expect(a_get, 2), not_leader());
-  script.answer(script.expect(a_get, 0), not_leader());
   CHECK(script.quiet());
 }
 
@@ -234,68 +236,67 @@ TEST_CASE("A node whose topology stream alone fails is not down: the answer came
   const int code = GENERATE(0, 2, 8, 12, 13);  // OK, UNKNOWN, RESOURCE_EXHAUSTED, UNIMPLEMENTED, INTERNAL
   Script script{watched_nodes(3)};
   for (int ends = 0; ends < 3; ++ends) {
-    while (!script.streaming(1)) script.wait(10ms);
-    script.end_stream(1, code, "Cluster view not available");
+    while (!script.streaming(0)) script.wait(10ms);
+    script.end_stream(0, code, "Cluster view not available");
   }
-  static_cast<void>(script.put(4));
-  static_cast<void>(script.expect(a_get, 1));
+  static_cast<void>(script.put(0));
+  static_cast<void>(script.expect(a_get, 0));
 }
 
 TEST_CASE("A leader whose node is down is tried only by the searcher") {
   Script script{watched_nodes(3)};
-  script.claims(1, {4});
-  take_down(script, 1);
+  script.claims(0, {0});
+  take_down(script, 0);
   std::vector<Submitted> reads;
-  for (int i = 0; i < 20; ++i) reads.push_back(script.get(4));
-  const auto probe = script.expect(a_get, 1);
+  for (int i = 0; i < 20; ++i) reads.push_back(script.get(0));
+  const auto probe = script.expect(a_get, 0);
   CHECK(script.quiet());
   script.answer(probe, missing());
-  for (std::size_t i = 1; i < reads.size(); ++i) CHECK(script.expect(a_get, 1).is_about(reads[i]));
+  for (std::size_t i = 1; i < reads.size(); ++i) CHECK(script.expect(a_get, 0).is_about(reads[i]));
 }
 
 TEST_CASE("A leader whose node is down and can't be reached is not asked again: the others are") {
   Script script{watched_nodes(3)};
-  script.claims(1, {4});
-  take_down(script, 1);
-  const auto write = script.put(4);
-  script.answer(script.expect(a_get, 1), not_sent());
-  const auto probe = script.expect(a_get, 2);
+  script.claims(0, {0});
+  take_down(script, 0);
+  const auto write = script.put(0);
+  script.answer(script.expect(a_get, 0), not_sent());
+  const auto probe = script.expect(a_get, 1);
   script.answer(probe, missing());
-  script.answer(script.expect(a_put, 2), written(1));
+  script.answer(script.expect(a_put, 1), written(1));
   CHECK(write.succeeded());
 }
 
 // It shows that its node is there after all, which alone would release those who wait.
 TEST_CASE("A leader whose node is down and that refuses a probe gets none of those who wait") {
   Script script{watched_nodes(3)};
-  script.claims(1, {4});
-  take_down(script, 1);
-  static_cast<void>(script.put(4));
-  script.answer(script.expect(a_get, 1), not_leader());
-  static_cast<void>(script.expect(a_get, 2));
+  script.claims(0, {0});
+  take_down(script, 0);
+  static_cast<void>(script.put(0));
+  script.answer(script.expect(a_get, 0), not_leader());
+  static_cast<void>(script.expect(a_get, 1));
   CHECK(script.quiet());
 }
 
 TEST_CASE("A leader whose node is down and that fails the probe with an error of its own is asked by those who wait") {
   Script script{watched_nodes(3)};
-  script.claims(1, {4});
-  take_down(script, 1);
-  const auto write = script.put(4);
-  script.answer(script.expect(a_get, 1), status(13, "Get failed: Internal"));
-  script.answer(script.expect(a_put, 1), written(1));
+  script.claims(0, {0});
+  take_down(script, 0);
+  const auto write = script.put(0);
+  script.answer(script.expect(a_get, 0), status(13, "Get failed: Internal"));
+  script.answer(script.expect(a_put, 0), written(1));
   CHECK(write.succeeded());
 }
 
 TEST_CASE("The next view of a leader whose node was down releases those who wait") {
   Script script{watched_nodes(3)};
-  script.claims(1, {4});
-  take_down(script, 1);
-  const auto write = script.put(4);
-  const auto probe = script.expect(a_get, 1);
-  while (!script.streaming(1)) script.wait(10ms);
-  script.claims(1, {4});
-  CHECK(script.expect(a_put, 1).is_about(write));
-  script.wait(1s);  // the probe may have been opening the shard
+  script.claims(0, {0});
+  take_down(script, 0);
+  const auto write = script.put(0);
+  const auto probe = script.expect(a_get, 0);
+  while (!script.streaming(0)) script.wait(10ms);
+  script.claims(0, {0});
+  CHECK(script.expect(a_put, 0).is_about(write));
   CHECK(script.cancelled(probe));
 }
 

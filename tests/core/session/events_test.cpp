@@ -46,10 +46,11 @@ TEST_CASE("A leader that moves is one event for each node's changed view, and th
 
 TEST_CASE("Waiting operations are sent before the topology event is delivered") {
   Script script{watched_nodes(1)};
+  script.claims(0, {});
   static_cast<void>(script.put(3));
   static_cast<void>(script.expect(a_get));
   const core::WatchId stream{1};
-  script.session().on_view(stream, view_of(0, 1, {3}), script.now());
+  script.session().on_view(stream, view_of(0, 2, {3}), script.now());
   bool put_started = false;
   for (const core::Action& action : script.session().take_actions()) {
     const auto* call = std::get_if<core::Call>(&action);
@@ -103,12 +104,12 @@ TEST_CASE("A node whose stream broke is suspect, and down when it can't be opene
 
 TEST_CASE("A node that answers requests is not down because no stream can be opened to it") {
   Script script{watched_nodes(1)};
-  script.claims(0, {1});
+  script.claims(0, {0});
   const auto health = [&] { return script.session().cluster()->nodes[0].health; };
   script.end_stream(0);
   for (int again = 0; again < 3; ++again) {
     script.wait(1ms);
-    const auto read = script.get(1);
+    const auto read = script.get(0);
     script.answer(script.expect(a_get), found("value"));
     CHECK(read.succeeded());
     script.wait(2s);

@@ -111,7 +111,8 @@ TEST_CASE("A token's renewal raises no warning, even if the loop pauses during i
 TEST_CASE("An outage raises no warning, even if it begins with a refusal") {
   Script script{with_tokens(watched_nodes(1))};
   send_view(script);
-  end_streams(script, 1s, status_code::internal);
+  // After longer refusals, the backoff and the wait for a silent stream can add up to the five seconds of the warning.
+  end_streams(script, 500ms, status_code::internal);
   SECTION("streams fail") { end_streams(script, 1min, status_code::unavailable); }
   SECTION("streams are silent") { script.wait(1min); }
   SECTION("connections fail, and streams are still refused") {

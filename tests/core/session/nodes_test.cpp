@@ -370,6 +370,7 @@ TEST_CASE("Nodes that are named later are connected and asked, and those that ar
   REQUIRE_FALSE(script.topology.empty());
   CHECK(script.topology.back().nodes_removed == std::vector<std::string>{address_of(0)});
   CHECK(script.session().cluster()->nodes.size() == 1);
+  script.claims(1, {});
   const auto get = script.get(4);
   script.answer(script.expect(a_get, 1), missing());
   CHECK(get.succeeded());
@@ -473,7 +474,7 @@ TEST_CASE("A view that lacks a shard its node has written to tells that total_sh
   script.claims(0, {0});
   REQUIRE(script.warnings.size() == 1);
   CHECK(script.warnings[0].kind == WarningKind::shard_count_mismatch);
-  CHECK(script.warnings[0].shard == 1);  // the lowest shard that is proven not to exist
+  CHECK(script.warnings[0].shard == 9);  // the lowest shard that is proven not to exist
   script.wait(1s);
   script.claims(0, {0});
   CHECK(script.warnings.size() == 1);

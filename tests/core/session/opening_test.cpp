@@ -65,6 +65,7 @@ TEST_CASE("Openings are not limited at a node that answers, if its topology stre
   options.total_shards = 64;
   Script script{options};
   for (std::uint32_t shard = 10; shard < 40; ++shard) script.get(shard);
+  script.wait(wait_for_first_view);
   REQUIRE(script.unanswered().size() == 16);
   script.answer(script.expect(a_get), missing());
   SECTION("refused") { script.end_stream(0, 12, "unimplemented"); }
@@ -79,6 +80,7 @@ TEST_CASE("A client warns once that it can't check its hint, if a node answers w
   const bool answers = GENERATE(true, false);
   if (answers) {
     script.get(3);
+    script.wait(wait_for_first_view);
     script.answer(script.expect(a_get), missing());
   }
   script.wait(4 * options.connection.silence);
@@ -113,6 +115,7 @@ TEST_CASE("After a restart with a warm leader cache one read opens the shard, an
   script.put(5, {.expected = Version{0, 1}});
   script.get(5);
   script.get(5);
+  if (streams) script.wait(wait_for_first_view);
   CHECK(script.expect(a_get).opens());
   CHECK(script.quiet());
 }
@@ -127,6 +130,7 @@ TEST_CASE("A node may have restarted if the stream that replaces a healthy one e
   script.wait(1ms);
   script.get(5);
   script.get(5);
+  script.wait(wait_for_first_view);
   CHECK(script.expect(a_get).opens());
   CHECK(script.quiet());
 }
@@ -134,12 +138,14 @@ TEST_CASE("A node may have restarted if the stream that replaces a healthy one e
 TEST_CASE(
     "An opening in flight is still the only one if a view lists its shard, and the node may then have restarted") {
   Script script{watched_nodes(1)};
+  script.claims(0, {});
   script.get(5);
   REQUIRE(script.expect(a_get).opens());
   script.claims(0, {5});
   script.end_stream(0);
   script.wait(1ms);
   script.get(5);
+  script.wait(wait_for_first_view);
   CHECK(script.quiet());
 }
 
@@ -213,6 +219,7 @@ TEST_CASE("Gets that wait because the number of shards is unknown say so, unless
   const bool is_answered = GENERATE(true, false);
   ClientOptions options = watched_nodes(1);
   options.total_shards.reset();
+  options.writes.confirm = Confirm::always;
   Led script{options};
   for (std::uint32_t shard = 100; shard < 400; ++shard) script.get(shard, {.timeout = 900ms});
   while (script.pending() > 0) {
@@ -222,6 +229,7 @@ TEST_CASE("Gets that wait because the number of shards is unknown say so, unless
     script.wait(100ms);
   }
   const std::string& message = script.submitted().back().error().message;
+  CAPTURE(is_answered, message);
   CHECK(message.starts_with(is_answered ? "while the number of shards is unknown"
                                         : "the shard is probably being opened"));
 }
@@ -295,6 +303,7 @@ TEST_CASE("A program waits for an opening until the view after the one that list
 TEST_CASE("A client without views does not wait for an opening") {
   Script script{GENERATE(nodes(1), watched_nodes(1))};
   script.get(5);
+  script.wait(wait_for_first_view);
   const OnWire opening = script.expect(a_get);
   script.close(0s);
   CHECK(script.cancelled(opening));

@@ -76,6 +76,7 @@ TEST_CASE("A read-back across a change of leader can confirm a write, but not di
   const std::size_t successor = GENERATE(0U, 1U);
   const std::string value = GENERATE("old", "other", "old+");
   Led script{confirming(2)};
+  script.claims(1, {}, {1});
   const auto update = script.update(1, append);
   script.answer(script.expect(a_get, 0), found("old", 3));
   const auto write = script.expect(a_put, 0);

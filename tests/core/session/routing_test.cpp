@@ -65,7 +65,7 @@ TEST_CASE("A hint with a node's id is followed, with the shard's suffix or witho
     INFO(hint);
     Script script{watched_nodes(2)};
     script.claims(0, {4});
-    script.claims(1, {});
+    script.claims(1, {}, {4});
     static_cast<void>(script.put(4));
     script.answer(script.expect(a_put, 0), not_leader(hint));
     static_cast<void>(script.expect(a_put, 1));

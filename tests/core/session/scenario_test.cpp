@@ -9,13 +9,20 @@ using namespace std::chrono_literals;
 
 namespace {
 
+/// Node 0 leads shard 0, follows shard 1, and knows of node 1.
+wire::View view_of_cluster() {
+  wire::View view = view_of(0, 1, {0}, {1});
+  view.nodes.push_back(view_of(1, 1, {}).nodes.front());
+  return view;
+}
+
 /// One scenario as a list of single inputs. It covers a cold shard, a lane's queue, backoffs, half-open and open
 /// streams, an ambiguous write, abandoned requests, a drain and a `wait_ready`.
 class Scenario {
  public:
   explicit Scenario(Script& script) : script_(script) {
     step([this] { ready_ = script_.wait_ready(Need::all_nodes); });
-    step([this] { script_.claims(0, {0}, {1}); });  // node 1 stays a half-open stream
+    step([this] { script_.show(0, view_of_cluster()); });  // node 1 stays a half-open stream
     step([this] { lane_first_ = script_.put(0); });
     step([this] { script_.put(0); });  // the lane's queue
     step([this] { queued_ = script_.remove(0); });

@@ -276,6 +276,7 @@ TEST_CASE("Lost writes raise no alarm of a storage fault while their shard is no
 TEST_CASE("Writes are no longer kept apart once the topology stream is refused, because no proof will come") {
   OneShard script{OneShard::WithoutView{}};
   for (std::uint32_t shard = 1; shard <= 9; ++shard) script.put(OneShard::key_of(shard), std::to_string(shard));
+  script.wait(test::wait_for_first_view);
   REQUIRE(script.in_flight().size() == 1);
   script.refuse_stream();
   script.wait(10ms);
@@ -288,6 +289,7 @@ TEST_CASE("A silent topology stream stops keeping writes apart, until it breaks 
   const bool breaks = GENERATE(false, true);
   if (breaks) script.end_stream(14, "connection reset");
   for (std::uint32_t shard = 1; shard <= 3; ++shard) script.put(OneShard::key_of(shard), std::to_string(shard));
+  script.wait(test::wait_for_first_view);
   CHECK(script.in_flight() == (breaks ? "1" : "1 2 3"));
 }
 
@@ -346,6 +348,7 @@ TEST_CASE("With an unknown shard count, no write starts beside the snapshot of a
   REQUIRE(script.in_flight() == "snapshot");
   script.answer("snapshot", test::missing());
   script.wait(1s);
+  script.wait(test::wait_for_first_view);
   CHECK(script.in_flight() == "1");
 }
 

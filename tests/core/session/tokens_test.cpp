@@ -27,7 +27,7 @@ class Running : public Script {
 
 TEST_CASE("Without a source requests and streams carry nothing") {
   Script script{watched_nodes(1)};
-  const auto read = script.get(1);
+  const auto read = script.get(0);
   CHECK(script.expect(a_get).token.empty());
   CHECK(script.stream_token(0).empty());
   CHECK(script.asked.empty());
@@ -525,11 +525,11 @@ TEST_CASE("A topology stream that is refused comes back with another token") {
 TEST_CASE("A token that a server echoes is redacted") {
   Script script{with_tokens(watched_nodes(1))};
   script.give_token("abcdefghijkl", 10s);
-  const auto write = script.put(1, {.timeout = 20s});
+  const auto write = script.put(0, {.timeout = 20s});
   script.answer(script.expect(a_get), missing());
   const OnWire request = script.expect(a_put);
   script.wait(6s);
-  static_cast<void>(script.get(2));  // the token is renewed; the write still carries the one before
+  static_cast<void>(script.get(0));  // the token is renewed; the write still carries the one before
   script.give_token("mnopqrstuvwx", 10s);
   script.answer(request, status(3, "Bearer abcdefghijkl and mnopqrstuvwx are bad, abcdefgh"));
   REQUIRE(write.failed_with(ErrorCode::invalid_argument));
@@ -555,7 +555,7 @@ TEST_CASE("A token is redacted even if the server's text is truncated inside it"
 TEST_CASE("Redacting a token does not change how the server's message is classified") {
   Script script{with_tokens(watched_nodes(2))};
   script.give_token("leader", 10s);
-  const auto get = script.get(1);
+  const auto get = script.get(0);
   const OnWire first = script.expect(a_get);
   script.answer(first, not_leader());
   const OnWire second = script.expect(a_get);
@@ -583,7 +583,7 @@ TEST_CASE("An operation that is cancelled or closed while it waits for a token e
 
 TEST_CASE("A token that comes within the grace of a close is still used") {
   Script script{with_tokens(watched_nodes(1))};
-  const auto read = script.get(1);
+  const auto read = script.get(0);
   script.close(2s);
   script.give_token("abc");
   script.answer(script.expect(a_get), found("x"));
