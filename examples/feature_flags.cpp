@@ -31,6 +31,9 @@ int main(int argc, char** argv) {
     return 1;
   }
   const auto index = client->watch("flags");
+  const auto index_errors = index.subscribe([](const norikv::KeyEvent& event) {
+    if (event.error) std::cerr << *event.error << '\n';
+  });
   const auto flags = client->watch_many(index.filter(&norikv::KeyEvent::has_new_state).map(names_in));
 
   norikv::KeyEntries current;  // A request handler would call `current.get("beta")`.

@@ -5,7 +5,12 @@
 import { Client } from 'norikv';
 
 const client = new Client(process.env.NORIKV_URL ?? 'norikv://127.0.0.1:7447', { encoding: 'utf8' });
-process.on('SIGINT', () => client.close()).on('SIGTERM', () => client.close());
+function shutDown() {
+  // npm and `timeout` pass one signal on twice, so only a later one ends the process at once.
+  setTimeout(() => process.off('SIGINT', shutDown).off('SIGTERM', shutDown), 500).unref();
+  client.close();
+}
+process.on('SIGINT', shutDown).on('SIGTERM', shutDown);
 
 const isReadable = { index: false, flags: false };
 let isReady = false;

@@ -17,12 +17,15 @@ const bounded = { ...support.onHost, timeout: 60_000 };
  * Starts a program whose `read` times out, because a proxy holds its request back until `release` is called. With
  * `confirm=never` the client only reads the lock, so that request is its second one.
  */
-async function start(t, ending, { options = '{}', serverArguments = [] } = {}) {
+async function start(t, ending, { options = '{}', serverArguments = [], isSilentAtExit = false } = {}) {
   const cluster = await serve({ totalShards: 4, profile: 'norikv', arguments: serverArguments });
   t.after(() => cluster.close());
   const { promise: released, resolve: release } = Promise.withResolvers();
   let gets = 0;
-  const proxy = await support.proxy(t, cluster.options.nodes[0], (method) => method !== 'Get' || ++gets !== 2 || released);
+  const proxy = await support.proxy(t, cluster.options.nodes[0], (method) => {
+    if (method === 'Get') return ++gets !== 2 || released;
+    return !isSilentAtExit || gets < 2 || released;
+  });
   const text = `
     import { Client } from 'norikv';
     const client = new Client('norikv://${proxy}?confirm=never', ${options});
@@ -64,6 +67,11 @@ for (const signal of ['SIGINT', 'SIGTERM']) {
     assert.deepEqual(await ended, [null, signal]);
   });
 }
+
+test('the wait at an exit ends if the server sends no more views', bounded, async (t) => {
+  const { ended } = await start(t, exit, { isSilentAtExit: true });
+  assert.deepEqual(await ended, [3, null]);
+});
 
 test('the wait at an exit ends with the server', bounded, async (t) => {
   const { cluster, ended } = await start(t, exit);

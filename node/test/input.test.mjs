@@ -5,7 +5,6 @@ import { PassThrough, Readable } from 'node:stream';
 import { ReadableStream } from 'node:stream/web';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
-import { inspect } from 'node:util';
 
 import { Client } from 'norikv';
 import { serve } from 'norikv/testing';

@@ -28,7 +28,7 @@ origin = host_machine.system() == 'darwin' ? '@loader_path' : '$ORIGIN'
 norikv_command = executable('norikv',
   files('commands/bench_command.cpp', 'commands/connect.cpp', 'commands/data_commands.cpp', 'commands/load.cpp', 'main.cpp', 'commands/node_check.cpp', 'output/output.cpp',
         'commands/shard_command.cpp', 'commands/status_command.cpp', 'commands/stop.cpp', 'commands/watch_command.cpp',
-        'commands/bulk_read.cpp', 'commands/bulk_write.cpp', 'commands/entry_file.cpp', 'commands/failed_file.cpp',
+        'commands/bulk_read.cpp', 'commands/bulk_write.cpp', 'commands/entry_file.cpp', 'commands/failed_file.cpp', 'commands/replacement.cpp',
         'commands/import_command.cpp',
         'commands/many_keys_commands.cpp', 'commands/verify_command.cpp', 'commands/warm_command.cpp', 'commands/work.cpp',
         'commands/warnings.cpp', 'commands/bench_keys.cpp', 'commands/disk_warning.cpp', 'commands/list_check.cpp',

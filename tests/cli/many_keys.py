@@ -176,7 +176,7 @@ class Import(WithServer):
             stdout, _ = process.communicate(timeout=LIMIT)
             self.assertEqual(process.returncode, code)
             self.assertRegex(stdout, rb"\AStored [01] entr")
-            self.assertEqual(Path(self.left).read_text()[:len(OLD + MARK)], OLD + MARK if code else "")
+            self.assertEqual(Path(self.left).read_text()[:len(MARK + OLD)], MARK + OLD if code else "")
 
     def test_incomplete_failed_file(self) -> None:
         """a file of --failed that would not complete the load keeps its entries, and is refused until its mark is deleted"""
@@ -188,10 +188,13 @@ class Import(WithServer):
                 with self.subTest(cause=cause, before=before):
                     Path(self.left).write_text(before)
                     for _ in range(2):
-                        self.assertEqual(run("import", *arguments, "--failed", self.left, stdin=content)[0], code)
+                        ended, _, stderr = run("import", *arguments, "--failed", self.left, stdin=content)
+                        self.assertEqual(ended, code)
+                        self.assertNotIn("left to import\n", stderr)
+                    self.assertIn("delete this line", run(*self.url, "import", "-", stdin=Path(self.left).read_bytes())[2])
                     self.assert_failure(2, "delete this line to load", *self.url, "import", self.left)
                     self.assertEqual(run(*self.url, "get", "old")[0], 1)
-                    self.assertEqual(Path(self.left).read_text(), (OLD if before else "") + MARK)
+                    self.assertEqual(Path(self.left).read_text(), MARK + (OLD if before else ""))
         Path(self.left).write_text(OLD)
         self.assertEqual(run(*self.url, "import", self.left)[0], 0)
         self.assertEqual(run(*self.url, "get", "old")[0], 0)
@@ -201,12 +204,22 @@ class Import(WithServer):
         Path(self.left).write_text(OLD + OLD[:9])
         self.server.process.send_signal(signal.SIGSTOP)
         process = self.start("import", self.file(table(1)), "--failed", self.left)
-        self.wait_until(lambda: Path(self.left).read_text() == OLD + OLD[:9] + "\n" + MARK)
+        self.wait_until(lambda: Path(self.left).read_text() == MARK + OLD)
         process.kill()
         process.wait(LIMIT)
         self.server.process.send_signal(signal.SIGCONT)
         self.assertEqual(run(*self.url, "import", self.file(table(1)), "--failed", self.left)[0], 0)
         self.assertEqual(Path(self.left).read_text(), "")
+
+    def test_failed_file_on_full_disk(self) -> None:
+        """if the file of --failed can't be written, its entries stay, and no empty file passes for a complete load"""
+        command = ["sh", "-c", 'trap "" XFSZ; ulimit -f 0; exec "$@"', "sh", end_to_end.norikv, *self.url, "import", self.file(table(2))]
+        for before in (OLD, ""):
+            Path(self.left).write_text(before)
+            done = subprocess.run([*command, "--failed", self.left], check=False, capture_output=True, text=True, timeout=LIMIT)
+            self.assertEqual(done.returncode, 2)
+            self.assertIn("--failed: can't write", done.stderr)
+            self.assertEqual([file.read_text() for file in Path(self.left).parent.glob(Path(self.left).name + "*")], [OLD] if before else [])
 
     def test_failed_file(self) -> None:
         """--failed does not overwrite the input, and is empty after a complete load"""

@@ -165,7 +165,7 @@ After an error or a signal, --failed saves the entries that are not known to be 
 Import that file to complete the load. If it would not do so, as after a malformed input, it keeps its
 old entries and gets a line that makes `import` refuse it. The file needs none of the options that
 described the input. Do not reformat it or join it with others. --failed replaces only an empty file
-or one that it has written. It makes the file as private as the input, and warns if it can't.
+or one that it has written. It makes the file as private as the input, and needs to write its folder.
 
 An import warns once if it opens shards and more than 64 are then open, unless the server sends no
 topology views.

@@ -8,12 +8,14 @@
 #include <cerrno>
 #include <fstream>
 #include <optional>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include <fmt/format.h>
 
 #include "cli/arguments/parse.hpp"
+#include "cli/commands/replacement.hpp"
 #include "cli/input/left_entries.hpp"
 
 namespace norikv::cli {
@@ -34,40 +36,24 @@ std::optional<int> own_stream(const std::string& path) {
   return std::nullopt;
 }
 
-struct Content {
-  bool is_foreign = false;  ///< It holds something other than the entries that an import has left.
-  bool ends_with_mark = false;
-  bool lacks_line_end = false;
-};
-
-bool is_replaceable_kind(const std::string& path) {
+/// Whether the path names a pipe, a device, stdout or stderr. Those are written directly, and not replaced.
+bool is_stream(const std::string& path) {
   struct stat status {};
-  return ::stat(path.c_str(), &status) == 0 && S_ISREG(status.st_mode) && !own_stream(path);
+  return own_stream(path) || (::stat(path.c_str(), &status) == 0 && !S_ISREG(status.st_mode));
 }
 
-Content content_of(const std::string& path) {
+/// Whether the file holds nothing, or only the entries that an import has left.
+bool may_replace(const std::string& path) {
   struct stat status {};
-  if (!is_replaceable_kind(path) || ::stat(path.c_str(), &status) != 0 || status.st_size == 0) return {};
+  if (is_stream(path) || ::stat(path.c_str(), &status) != 0 || status.st_size == 0) return true;
   std::ifstream file(path, std::ios::binary);
-  Content content;
-  // An import that was killed may have left half a line at the end, which a later import has followed with the mark.
-  bool is_cut = false;
   std::string line;
   for (bool is_first = true; file.peek() == '{' && std::getline(file, line); is_first = false) {
-    content.ends_with_mark = line == incomplete_mark;
-    content.lacks_line_end = file.eof();
-    if (is_cut && !content.ends_with_mark) return {.is_foreign = true};
-    is_cut = !is_left_entry(line);
-    if (is_cut && is_first) return {.is_foreign = true};
+    // An import of an earlier release that was killed may have left half a line at the end.
+    const bool may_be_cut = !is_first && file.eof();
+    if (!is_left_entry(line) && !may_be_cut) return false;
   }
-  content.is_foreign = !file.eof() || (is_cut && !content.lacks_line_end);
-  return content;
-}
-
-/// What must be appended so that the file ends with the mark, in a line of its own.
-std::string missing_mark(const Content& content) {
-  const std::string line_end = content.lacks_line_end ? "\n" : "";
-  return content.ends_with_mark ? line_end : fmt::format("{}{}\n", line_end, incomplete_mark);
+  return file.eof();
 }
 
 /// The permissions that a copy of the input may have if it belongs to `group`. A pipe may carry anything.
@@ -83,85 +69,110 @@ mode_t permitted_mode(const EntryFile& input, gid_t group) {
 void check(const std::string& path, const EntryFile& input) {
   if (is_open_as(input.descriptor(), path))
     throw usage_failure("--failed names the file that is imported, which would be overwritten: choose another");
-  if (!content_of(path).is_foreign) return;
+  if (may_replace(path)) return;
   throw usage_failure(
       fmt::format("--failed would overwrite {}, which does not hold the entries left by an import: choose another "
                   "name, or remove it",
                   path));
 }
 
+/// A failure shows in `ferror`.
+void write_line(std::FILE* file, std::string_view line) {
+  static_cast<void>(std::fwrite(line.data(), 1, line.size(), file));
+  static_cast<void>(std::fputc('\n', file));
+}
+
+/// The mark comes first, so that `import` stores nothing even if it reads the file through a pipe.
+void write_mark_and_old_entries(std::FILE* file, const std::string& path) {
+  write_line(file, incomplete_mark);
+  if (is_stream(path)) return;
+  std::ifstream old(path, std::ios::binary);
+  for (std::string line; std::getline(old, line);) {
+    if (is_left_entry(line) && line != incomplete_mark) write_line(file, line);
+  }
+}
+
+/// An empty file that can't be marked, as on a full disk, is removed. An import of it would succeed.
+bool try_mark(const std::string& path, mode_t mode) {
+  Replacement marked{path, mode};
+  if (marked.file() != nullptr) write_mark_and_old_entries(marked.file(), path);
+  if (marked.file() != nullptr && marked.commit()) return true;
+  const int error = errno;
+  if (struct stat status{}; ::stat(path.c_str(), &status) == 0 && status.st_size == 0) ::unlink(path.c_str());
+  errno = error;
+  return false;
+}
+
 }  // namespace
 
 void FailedFile::mark_existing(const std::string& path) {
-  const Content content = content_of(path);
-  if (is_replaceable_kind(path) && !content.is_foreign) std::ofstream(path, std::ios::app) << missing_mark(content);
+  if (::access(path.c_str(), F_OK) == 0 && !is_stream(path) && may_replace(path)) try_mark(path, DEFFILEMODE);
 }
 
-FailedFile::FailedFile(std::string path, const EntryFile& input, Work& work) : path_(std::move(path)) {
+FailedFile::FailedFile(std::string path, const EntryFile& input) : path_(std::move(path)) {
   check(path_, input);
-  const std::optional<int> stream = own_stream(path_);
-  const int descriptor = stream
-                             ? ::dup(*stream)
-                             : ::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND, permitted_mode(input, ::getegid()));
-  if (descriptor >= 0) file_.reset(::fdopen(descriptor, "w"));
+  if (is_stream(path_)) {
+    const std::optional<int> own = own_stream(path_);
+    const int descriptor = own ? ::dup(*own) : ::open(path_.c_str(), O_WRONLY | O_APPEND);
+    if (descriptor >= 0) stream_.reset(::fdopen(descriptor, "w"));
+    if (!stream_) throw usage_failure(unwritable().message);
+    return;
+  }
+  // The folder can decide the group of a new file, so an empty one is made to find that group.
+  const Replacement trial{path_, S_IRUSR | S_IWUSR};
   struct stat status {};
-  if (!file_ || ::fstat(descriptor, &status) != 0) throw usage_failure(unwritable().message);
-  is_replaced_ = !stream && S_ISREG(status.st_mode);
-  const mode_t permitted = permitted_mode(input, status.st_gid);
-  const bool others_may_read = (status.st_mode & ~permitted & (S_IRGRP | S_IROTH)) != 0;
-  if (is_replaced_ && others_may_read && ::fchmod(descriptor, status.st_mode & permitted) != 0)
-    work.warn(system_failure(fmt::format("--failed: can't make {} as private as the input", path_), errno).message);
-  // An early mark also covers an import that is killed. But the source of a pipe may be this file.
-  if (is_replaced_ && !input.is_pipe()) mark();
+  if (trial.file() == nullptr || ::fstat(::fileno(trial.file()), &status) != 0)
+    throw usage_failure(unwritable().message);
+  mode_ = permitted_mode(input, status.st_gid);
+  // An early mark also covers an import that is killed. But a pipe's writer may not have opened this file yet.
+  if (!input.is_pipe() && !try_mark(path_, mode_)) throw usage_failure(unwritable().message);
 }
 
-FailedFile::~FailedFile() { mark(); }
-
-void FailedFile::mark() {
-  if (!std::exchange(needs_mark_, false)) return;
-  static_cast<void>(std::fflush(file_.get()));
-  static_cast<void>(std::fputs(missing_mark(content_of(path_)).c_str(), file_.get()));
-  static_cast<void>(std::fflush(file_.get()));
+FailedFile::~FailedFile() {
+  if (is_written_) return;
+  if (stream_)
+    write_line(stream_.get(), incomplete_mark);
+  else
+    try_mark(path_, mode_);
 }
 
 void FailedFile::write(const WriteReport& report, EntryFile& input, Work& work) {
   const BulkResult& result = report.result;
-  if (!report.outcome) work.start("saving", [this] { return Progress{entries_}; });
-  // A regular file has been checked already, but the rest of a pipe may be malformed.
-  if (!report.outcome && input.is_pipe()) read_input(input, work, [](const Record&) {});
-  if (!unread_ || report.has_lost_writes) {
-    mark();
-  } else if (is_replaced_) {
-    if (::ftruncate(::fileno(file_.get()), 0) != 0) throw unwritable();
-    needs_mark_ = true;
-  }
-
   std::vector<std::uint64_t> listed;
   listed.reserve(result.failed.size() + result.not_tried.size());
   for (const BulkResult::Failed& entry : result.failed) listed.push_back(entry.index);
   for (const BulkResult::NotTried& entry : result.not_tried) listed.push_back(entry.index);
   std::ranges::sort(listed);
+  if (!report.outcome) work.start("saving", [this] { return Progress{entries_}; });
+  // A regular file has been checked already, but the rest of a pipe may be malformed.
+  if (!report.outcome && input.is_pipe()) unread_ = read_input(input, work, [](const Record&) {});
+
+  std::optional<Replacement> replacement;
+  std::FILE* const file = stream_ ? stream_.get() : replacement.emplace(path_, mode_).file();
+  if (file == nullptr) throw unwritable();
+  if (!unread_ || report.has_lost_writes) write_mark_and_old_entries(file, path_);
   if (!report.outcome) {
-    read_input(input, work, [&, index = std::uint64_t{0}](const Record& record) mutable {
-      if (index >= result.taken || std::ranges::binary_search(listed, index)) add(record);
+    Outcome<void> read = read_input(input, work, [&, index = std::uint64_t{0}](const Record& record) mutable {
+      if (index >= result.taken || std::ranges::binary_search(listed, index)) add(file, record);
       ++index;
     });
+    if (!read && unread_) throw std::move(read.error());
   }
-  if (std::fflush(file_.get()) != 0 || std::ferror(file_.get()) != 0) throw unwritable();
-  if (unread_) needs_mark_ = false;
+  const bool is_saved = replacement ? replacement->commit() : std::fflush(file) == 0 && std::ferror(file) == 0;
+  if (!is_saved) throw unwritable();
+  is_written_ = true;
 }
 
 /// Visits the input's entries from the first one on, until its end or the first error.
-void FailedFile::read_input(EntryFile& input, Work& work, const std::function<void(const Record&)>& visit) {
+Outcome<void> FailedFile::read_input(EntryFile& input, Work& work, const std::function<void(const Record&)>& visit) {
   input.rewind();
-  Outcome<void> read = attempt([&] {
+  return attempt([&] {
     while (const std::optional<Record> record = input.next()) {
       visit(*record);
       last_line_ = record->line;
       work.draw();
     }
   });
-  if (!read) unread_ = std::move(read);
 }
 
 std::string FailedFile::advice(const EntryFile& input) const {
@@ -171,10 +182,10 @@ std::string FailedFile::advice(const EntryFile& input) const {
   return fmt::format("{}, but lacks what follows the entry in line {} of {}", left, last_line_, input.name());
 }
 
-void FailedFile::add(const Record& record) {
+void FailedFile::add(std::FILE* file, const Record& record) {
   std::string line = JsonObject{}.bytes("key", record.key).bytes("value", record.value).str();
-  line.replace(line.size() - 1, 1, left_entry_end) += '\n';
-  if (std::fwrite(line.data(), 1, line.size(), file_.get()) != line.size()) throw unwritable();
+  write_line(file, line.replace(line.size() - 1, 1, left_entry_end));
+  if (std::ferror(file) != 0) throw unwritable();
   ++entries_;
 }
 

@@ -1,6 +1,9 @@
 #pragma once
 
+#include <sys/types.h>
+
 #include <cstdint>
+#include <cstdio>
 #include <functional>
 #include <string>
 
@@ -10,18 +13,17 @@
 
 namespace norikv::cli {
 
-/// The file of --failed. Its old entries are replaced only by a list that completes the load, and only at the end,
-/// because a pipe may still be reading them. If the import ends in any other way, the file gets the `incomplete_mark`.
-/// Its functions throw a `Failure`.
+/// The file of --failed. Its old entries give way only to a list that completes the load. If the import ends in any
+/// other way, they stay, and the file gets the `incomplete_mark`. Its functions throw a `Failure`.
 class FailedFile {
  public:
   /// For an import that can't open its input. It leaves a file that is missing, or that no import has written, as it
   /// is.
   static void mark_existing(const std::string& path);
 
-  /// Opens or creates the file, and makes it as private as the input. Refuses the input itself, and any file that holds
+  /// The file will be as private as the input. Refuses the input itself, and any file that holds
   /// something other than the entries left by an earlier import.
-  FailedFile(std::string path, const EntryFile& input, Work& work);
+  FailedFile(std::string path, const EntryFile& input);
   FailedFile(const FailedFile&) = delete;
   FailedFile& operator=(const FailedFile&) = delete;
   ~FailedFile();
@@ -34,15 +36,14 @@ class FailedFile {
   [[nodiscard]] std::string advice(const EntryFile& input) const;
 
  private:
-  void mark();
-  void read_input(EntryFile& input, Work& work, const std::function<void(const Record&)>& visit);
-  void add(const Record& record);
+  [[nodiscard]] Outcome<void> read_input(EntryFile& input, Work& work, const std::function<void(const Record&)>& visit);
+  void add(std::FILE* file, const Record& record);
   [[nodiscard]] Failure unwritable() const;
 
   const std::string path_;
-  File file_;
-  bool is_replaced_ = false;  // false for a pipe, a device, stdout and stderr
-  bool needs_mark_ = true;
+  File stream_;      // a pipe, a device, stdout or stderr; null for a regular file
+  mode_t mode_ = 0;  // of a regular file
+  bool is_written_ = false;
   std::uint64_t entries_ = 0;
   std::uint64_t last_line_ = 0;
   Outcome<void> unread_;  // why the input could not be read to its end

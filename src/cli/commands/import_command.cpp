@@ -80,7 +80,7 @@ Outcome<void> run(const Import& import, Format format) {
   }
   std::optional<FailedFile> failed;
   const Outcome<void> opened = attempt([&] {
-    if (import.failed) failed.emplace(*import.failed, input, work);
+    if (import.failed) failed.emplace(*import.failed, input);
   });
   if (!opened) return opened;
   Outcome<Client> client = connect(import.target, options_for_writes(import.target, import.allow_large));

@@ -17,8 +17,8 @@ inline constexpr std::string_view left_entry_end = R"(,"left_by":"norikv import"
 inline constexpr std::string_view left_mark_name = "left_by";
 inline constexpr std::string_view left_mark_value = "norikv import";
 
-/// A line of this form says that the file would not complete its load, so `import` refuses the file. The line begins
-/// and ends like an entry, so that the file is still recognised as one of --failed.
+/// A first line of this form says that the file would not complete its load, so `import` refuses the file. The line
+/// begins and ends like an entry, so that the file is still recognised as one of --failed.
 inline constexpr std::string_view incomplete_mark = R"({"keys":"incomplete","left_by":"norikv import"})";
 inline constexpr std::string_view incomplete_mark_name = "keys";
 inline constexpr std::string_view incomplete_mark_value = "incomplete";

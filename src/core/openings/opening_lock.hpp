@@ -19,9 +19,9 @@ namespace norikv::core {
 ///     idle ──► claiming ──► holding ──► releasing ──► idle
 ///
 /// Each write of the lock requires the version that was just read, and is followed by a read. The server refuses a
-/// write that arrives after another write's commit, so a slow client can't overwrite the holder's value. But the server
-/// accepts all writes that arrive before that commit, and one of those can fall into the next commit. So a client takes
-/// the lock with two writes, `claimed` and then `held`: the second write ends in that next commit at the earliest. A
+/// write that arrives after another write's commit. But a rival's claim that arrives just before that commit is
+/// accepted, and can be stored one commit later, so reading back `claimed` proves nothing. A second write, `held`,
+/// can't be stored before that later commit. Once the client has read `held` back, no rival's claim is pending. A
 /// missing key has no version to require. The write that creates it therefore has an idempotency key that all clients
 /// share, which makes the server ignore late writes too.
 ///
@@ -29,10 +29,10 @@ namespace norikv::core {
 /// `lease` by that client's clock. It does so at once if the first value that it reads has an old epoch. The *epoch* is
 /// the counter of the server's topology views, which the holder copies into each value.
 ///
-/// While reads of the lock fail, the client opens no shard. If those reads keep failing although the node or its proxy
-/// answers, the client bypasses the lock until one succeeds. An outage fails the reads too, so failures alone are not
-/// enough. A flush of shard 0 fails the reads of all clients at once, so clients wait much longer before they bypass
-/// the lock for that cause.
+/// While reads of the lock fail, the client gets no new permission to open shards. If those reads keep failing although
+/// the node or its proxy answers, the client bypasses the lock until one succeeds. An outage fails the reads too, so
+/// failures alone are not enough. While the server writes shard 0 to disk (a *flush*), the reads of all clients can
+/// fail at once, so clients wait much longer before they bypass the lock for that cause.
 class OpeningLock {
  public:
   /// Short enough for a new client to take over and open a shard within the default timeout.
@@ -65,7 +65,7 @@ class OpeningLock {
   struct Situation {
     bool is_wanted = false;                 ///< The client needs the lock to open a shard, or to store `shards`.
     bool has_openings = false;              ///< Openings are in flight. The holder keeps the lock until they end.
-    bool is_stream_refused = false;         ///< No view will come, so waiting for one is useless.
+    bool is_stream_refused = false;         ///< The stream is refused or silent, so no view is awaited.
     std::optional<std::uint32_t> shards{};  ///< The number of shards to store in the lock's value.
     /// An operation waits for another client to open its shard, because this client is `denied`. This client then tries
     /// to write the lock again more often.

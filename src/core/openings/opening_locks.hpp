@@ -98,7 +98,7 @@ class OpeningLocks {
     std::set<OpId> waiters{};  // Some of them may have ended, or gone on.
     CallId call{};             // the lock's request in flight
     bool is_finishing = false;
-    bool has_warned = false;  // of an opening without the lock, since the client last expected to take the lock
+    bool has_warned = false;  // The user knows of openings without the lock. It is reset when the lock works again.
   };
 
   [[nodiscard]] std::optional<LockStep> next_step(Node& node, std::optional<TimePoint>& wake, TimePoint now);

@@ -14,9 +14,9 @@ void Session::await_opening(Operation& op, std::size_t node, TimePoint now) {
   op.route.forget_hint();          // another node may lead the shard after the wait
   if (op.in_flight.any()) return;  // the pending reply continues the operation
   op.write.on_no_node();
-  // The operation waits at every node, and for every shard that its key may be in. Otherwise it would sleep until its
-  // timer fires if another node opens the shard first, or if the shard count is unknown and the opening request was
-  // routed to another shard than this operation.
+  // At each node the operation waits for room, or else for the first of its key's possible shards that is being opened.
+  // Otherwise it would sleep until its timer fires if another node opens the shard first, or if the shard count is
+  // unknown and the opening request was routed to another shard than this operation.
   for (std::size_t each = 0; each < topology_.cluster().index_count(); ++each) {
     if (openings_.is_full(each)) {
       openings_.wait_for_room(op.id(), op.request().submitted, each);

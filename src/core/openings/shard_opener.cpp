@@ -13,7 +13,8 @@ namespace {
 // A client with pending operations keeps the lock for so long after its last opening, in case they need another shard.
 // That is enough for an election and a few writes.
 constexpr Duration linger = std::chrono::seconds{1};
-// The client releases the lock sooner if it has no operation for this time, in which a thread can start its next one.
+// With no operation pending, the client keeps the lock only so long, and not for `linger`. That is enough for a user's
+// thread that has just got a result to submit its next operation.
 constexpr Duration longest_idle_time = std::chrono::milliseconds{20};
 // After a slow opening the other shards will be slow too. The opener pauses for this time, so that a short program can
 // end before it has begun to open them.

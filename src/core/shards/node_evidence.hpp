@@ -66,7 +66,7 @@ class NodeEvidence {
   [[nodiscard]] std::optional<std::uint32_t> proof() const {
     return is_one_node_ && most_ && *most_ - 1 == highest_ ? most_ : std::nullopt;
   }
-  /// The argument of that name of the latest `on_view`. It is true before the first view.
+  /// False if the latest view that has listed a shard may have come through a load balancer. See `on_view`.
   [[nodiscard]] bool is_one_node() const { return is_one_node_; }
   /// Whether the key was served, and no view has come yet that is certain to list its shard.
   [[nodiscard]] bool awaits_proof(std::uint64_t key) const { return served_.contains(key); }

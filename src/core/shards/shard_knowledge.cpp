@@ -119,9 +119,9 @@ void ShardKnowledge::on_served(std::size_t index, std::uint64_t key, TimePoint a
 
 /// Views need two seconds to prove the number of shards, and until then many requests must wait for each other. To
 /// shorten that time, the client also bounds the number by `likely_most_`. A key that is served faster than an election
-/// is in a shard that was already open. That shard is below the record, or below a hint that views list exactly, and so
-/// the key's later shards do not exist. This conclusion is wrong only if another program has opened the key's shard
-/// since the last view, and the next view then disproves the number.
+/// is in a shard that was already open. That shard is below the record, or below a hint that views list exactly. So the
+/// server can't have a number of shards under which the key would be in a higher shard. This conclusion is wrong only
+/// if another program has opened the key's shard since the last view, and the next view then disproves the number.
 void ShardKnowledge::on_opening_end(std::size_t index, const OpeningRequest& request, TimePoint now) {
   const Node& node = node_at(index);
   const Duration until_served = server::shortest_election + (request.writes ? server::fastest_commit : Duration{0});
@@ -246,9 +246,9 @@ std::optional<ShardRange> ShardKnowledge::queueing_range() const {
   return ShardRange{proven_.least, std::max(proven_.most, total_)};
 }
 
-/// Under a number that may be wrong, the writes of a shard can be in any queue.
 std::uint32_t ShardKnowledge::shards_with_own_queue() const {
   if (const std::optional<ShardRange> range = queueing_range()) return range->least;
+  // Writes are queued by `total` here. If that number may be wrong, one shard's writes can be in several queues.
   return is_guess() || is_unchecked_hint() ? 0 : total_;
 }
 

@@ -224,8 +224,8 @@ class ShardKnowledge {
   bool has_peers_ = false;    // the last view has listed several nodes
   bool has_leaders_ = false;  // any view has named a leader
   ShardRange proven_;
-  std::uint32_t likely_most_ = ShardSearch::max_shards;  // see `on_opening_end`
-  bool has_opened_shard_ = false;                        // see `on_opening_end`
+  std::uint32_t likely_most_ = ShardSearch::max_shards;  // an unproven upper bound on the number of shards
+  bool has_opened_shard_ = false;                        // An answer was slow, so `likely_most_` falls no further.
   std::uint64_t revision_ = 0;
   std::vector<Node> nodes_;  // by index
   const Node new_node_{};

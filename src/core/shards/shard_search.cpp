@@ -11,15 +11,15 @@
 namespace norikv::core {
 namespace {
 
-// As the shard count grows, this key moves through a shard between any two powers of two up to 2^17, among them 1, 3
-// and 1,023. So after one read of it, at most one power of two is still a possible shard count. It is the first key of
-// this form with these properties.
+// This key is in a different shard for each of the shard counts 1, 2, 4, ..., 2^17, so one read tells those counts
+// apart. With the common counts 2, 4 and 1,024 it is in the last shard. Its number is the smallest one with these
+// properties.
 constexpr std::string_view survey_key = "norikv-shards/98294950";
 
 // So many keys are tried to find one that creates no needless shard. That takes about a millisecond.
 constexpr std::uint32_t keys_to_try = 20'000;
 
-/// The most shards with which the key stays in the shard that it has with `shards`.
+/// The largest shard count with which the key stays in the shard that it has with `shards`.
 std::uint32_t stays_until(std::string_view key, std::uint32_t shards) {
   const std::uint32_t shard = shard_of(key, shards);
   std::uint32_t most = ShardSearch::max_shards;

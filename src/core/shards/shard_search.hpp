@@ -37,8 +37,8 @@ class ShardSearch {
   /// The limit of `ClientOptions::total_shards`.
   static constexpr std::uint32_t max_shards = 1U << 20U;
 
-  /// Every `highest` is the highest shard in a view, and must be less than `max_shards`. `most`: an upper bound.
-  /// `hint`: a number to try first, or 0. If it is right, the search opens at most its last shard and one other.
+  /// In this class `highest` is the highest shard of a view, below `max_shards`. The server has at most `most` shards.
+  /// `hint` is a number of shards to try first, or 0. A right hint opens at most shard `hint - 1` and one other.
   explicit ShardSearch(std::uint32_t highest, std::uint32_t most = max_shards, std::uint32_t hint = 0);
 
   /// The key to read next.

@@ -41,7 +41,7 @@ Duration draw_opening(Situation situation, Dice& dice) {
   const bool is_crowd = situation <= Situation::failing_clients;
   if (!is_crowd || dice.chance(0.6)) return shortest + dice.up_to(quick_opening - shortest);
   // A sound log can need more than a minute.
-  return shortest + dice.up_to(dice.chance(0.85) ? 4s : 59s);
+  return shortest + dice.up_to(dice.chance(0.85) ? 4s : 90s);
 }
 
 Scenario draw_shared(std::uint64_t seed, Situation situation, Dice& dice) {
