@@ -17,6 +17,7 @@ norikv_client = static_library('norikv_client',
         'events/key_set_watches.cpp', 'events/key_watches.cpp', 'events/observer_link.cpp', 'events/shared_view.cpp', 'events/slot.cpp',
         'events/subject.cpp', 'events/subscriptions.cpp', 'requests/draft.cpp', 'requests/service_validation.cpp', 'requests/validation.cpp'),
   include_directories: [public_include, source_include], cpp_args: [layer_args, transport_args], pic: true,
-  dependencies: [norikv_flow_dep, norikv_watch_dep, norikv_loop_dep, norikv_tls_dep, transport_deps], override_options: layer_options)
+  dependencies: [norikv_flow_dep, norikv_watch_dep, norikv_loop_dep, norikv_tls_dep, transport_deps],
+  override_options: layer_options + ['unity_size=32'])  # The layer has 26 sources; see unity_size in src/meson.build.
 norikv_client_dep = declare_dependency(link_with: norikv_client, include_directories: [public_include, source_include],
   dependencies: [norikv_flow_dep, norikv_watch_dep, norikv_loop_dep, transport_deps])

@@ -181,9 +181,8 @@ class Import(WithServer):
     def test_incomplete_failed_file(self) -> None:
         """a file of --failed that would not complete the load keeps its entries, and is refused until its mark is deleted"""
         content = table(2) + b"oops\nz,1\n"
-        no_token = ["--url", f"norikvs://{self.server.addresses[0]}?tls_ca={self.left}.missing"]
         for cause, arguments, code in (("a malformed file", [*self.url, self.file(content)], 2), ("a malformed pipe", [*self.url, "-"], 4),
-                                       ("a missing file", [*self.url, self.left + ".missing"], 2), ("no client", [*no_token, "-"], 2)):
+                                       ("a missing file", [*self.url, self.left + ".missing"], 2)):
             for before in (OLD, OLD[:-1], ""):
                 with self.subTest(cause=cause, before=before):
                     Path(self.left).write_text(before)

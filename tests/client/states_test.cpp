@@ -104,7 +104,9 @@ TEST_CASE("watch_many names an invalid key by its index, and ends after an inval
 }
 
 TEST_CASE("member_list gives one event for a view, and begins with the current list") {
-  Cluster cluster = start({.nodes = 3, .view_interval = 20ms});
+  // With several nodes, each one's first view would correct its address, which is a further change of the list.
+  Cluster cluster = start({.nodes = 1, .view_interval = 20ms});
+  for (const char* const id : {"node1", "node2"}) cluster.set_member(id, MemberState::alive);
   Guest guest{cluster};
   Recorder<std::string> lists{guest->member_list().map(ids_of)};
   CHECK(next_of(guest, lists) == "node0 alive,node1 alive,node2 alive,");

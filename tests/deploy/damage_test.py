@@ -183,7 +183,7 @@ class DroppedEngine(WithData):
         self.assertNotIn("proxy starts", self.events())
         (self.folder / "events").write_text("")
         self.refused("dropped a shard's engine", status=REFUSED)
-        (self.folder / "first-words").unlink()
+        (self.folder / "first-words").write_text("")
         self.start(NORIKV_DAMAGED_DATA="serve")
         Path(f"/proc/{self.script.child('server.yaml')}/fd/1").write_text(READY + DROPPED)
         wait_until(lambda: self.script.process.poll() is not None, "the script ends", seconds=20)

@@ -93,7 +93,7 @@ struct Scenario {
   testing::ClusterConfig cluster;
   ClientOptions options;
   bool from_url = false;  ///< The options are those of a URL, with or without a hint at the number of shards.
-  /// A proxy gives the client a lock of its own, which answers at once, and denies its measurements of offsets.
+  /// A proxy gives the client a lock of its own, which answers at once. The offsets that it measures are wrong.
   bool has_private_own_keys = false;
   bool may_write = true;        ///< Otherwise a proxy denies the client's writes.
   bool stays = false;           ///< The program tells its client that it will wait for the close, as the command does.

@@ -34,7 +34,7 @@ struct FlowMutation;
 /// A deliberate defect of all programs of the shared scenario.
 enum class SharedDefect : std::uint8_t {
   none,
-  private_own_keys,  ///< They share no lock for openings, and can't measure offsets.
+  private_own_keys,  ///< They share no lock for openings, and measure wrong offsets.
   cancels_openings,  ///< They disconnect at once, instead of waiting for their openings.
 };
 /// Several programs on one server that opens its shards slowly. [any thread]

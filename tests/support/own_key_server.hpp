@@ -26,8 +26,7 @@ class OwnKeyServer {
       return std::nullopt;
     core::Reply reply;
     reply.id = call.id;
-    const bool measures = named.key() != util::lock_key && call.method != wire::Method::get;
-    if (named.key().starts_with(util::opening_key_prefix) || (measures && denies_measurements)) {
+    if (named.key().starts_with(util::opening_key_prefix)) {
       reply.status = core::grpc_status::permission_denied;
       reply.message = "not this key";
     } else if (call.method == wire::Method::put) {
@@ -40,15 +39,8 @@ class OwnKeyServer {
     return reply;
   }
 
-  /// Gives the lock a value that records this number of shards.
-  void record_shards(std::uint32_t shards) {
-    put(std::string{util::lock_key}, "version=1;state=free;shards=" + std::to_string(shards) + ";");
-  }
-
   /// By how much the index of an entry exceeds that of its write's acknowledgement. A measurement finds this offset.
   std::int64_t offset = 0;
-  /// Stands for a proxy that does not permit the writes with which a client measures offsets.
-  bool denies_measurements = false;
 
  private:
   std::string put(const std::string& key, const std::string& value) {

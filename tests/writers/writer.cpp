@@ -59,7 +59,8 @@ Arguments parse(int count, char** texts) {
 class Crowd {
  public:
   explicit Crowd(const Arguments& arguments)
-      : end_(std::chrono::steady_clock::now() + std::chrono::seconds{std::stoi(arguments.words.at(2))}) {
+      : end_(std::chrono::steady_clock::now() + std::chrono::seconds{std::stoi(arguments.words.at(2))}),
+        timeout_(arguments.options.timeout) {
     const int count = std::stoi(arguments.words.at(1));
     for (int i = 0; i < count; ++i)
       clients_.push_back(norikv::Client::create(uv_default_loop(), arguments.options).value());
@@ -82,14 +83,19 @@ class Crowd {
       const int number = (entry ? std::atoi(entry->value.c_str()) : 0) + 1;
       return norikv::Change::store(std::to_string(number) + " by " + std::to_string(client));
     };
+    const norikv::TimePoint deadline = std::min(end_, std::chrono::steady_clock::now() + timeout_);
     clients_[client].update(
-        "counter", {.deadline = end_, .max_rounds = 1'000'000}, raise,
-        [this, client](const norikv::Result<norikv::Updated>& updated) {
+        "counter", {.deadline = deadline}, raise,
+        [this, client, deadline](const norikv::Result<norikv::Updated>& updated) {
           // Whose turn never came runs out of time. Shortly before, a read that the server fails is not tried again.
           const bool at_end = std::chrono::steady_clock::now() >= end_ - 250ms;
-          const bool in_time = updated || (updated.error().code != norikv::ErrorCode::deadline_exceeded &&
-                                           updated.error().code != norikv::ErrorCode::overloaded &&
-                                           !(at_end && updated.error().code == norikv::ErrorCode::server_error));
+          // An update reports its last conflict if it has no time for another round.
+          const bool has_no_round_left = !updated && updated.error().code == norikv::ErrorCode::precondition_failed &&
+                                         std::chrono::steady_clock::now() >= deadline - 1s;
+          const bool in_time =
+              updated || (updated.error().code != norikv::ErrorCode::deadline_exceeded &&
+                          updated.error().code != norikv::ErrorCode::overloaded && !has_no_round_left &&
+                          !(at_end && updated.error().code == norikv::ErrorCode::server_error));
           ++(updated ? succeeded_ : updated.error().maybe_applied ? unsure_ : in_time ? failed_ : late_);
           if (!updated && !updated.error().maybe_applied && in_time)
             std::fprintf(stderr, "%s\n", updated.error().describe().c_str());
@@ -98,6 +104,7 @@ class Crowd {
   }
 
   const std::chrono::steady_clock::time_point end_;
+  const norikv::Duration timeout_;
   std::vector<norikv::Client> clients_;
   int succeeded_ = 0, unsure_ = 0, failed_ = 0, late_ = 0;
 };

@@ -101,9 +101,16 @@ std::optional<TimePoint> Session::last_view_for(CallId opening) const {
   return call.is_overtaken ? std::nullopt : streams_.last_view(call.node);
 }
 
+/// It runs after each input, and a possible restart turns all requests in flight into openings. So it stops at the
+/// first opening of a node that is worth waiting for.
 void Session::update_opening_wait(TimePoint now) {
   std::optional<TimePoint> last_view;
-  for (const CallId opening : openings_.calls()) last_view = std::max(last_view, last_view_for(opening));
+  const std::size_t nodes = openings_.empty() ? 0 : cluster_state().index_count();
+  for (std::size_t node = 0; node < nodes; ++node) {
+    if (openings_.count(node) == 0 || streams_.last_view(node) <= last_view) continue;
+    const auto is_awaited = [&](CallId opening) { return calls_.at(opening).node == node && last_view_for(opening); };
+    if (std::ranges::any_of(openings_.calls(), is_awaited)) last_view = streams_.last_view(node);
+  }
   opening_wait_.update(last_view, now);
 }
 

@@ -459,10 +459,9 @@ TEST_CASE("Nodes that only list each other are removed with the nodes that liste
 }
 
 TEST_CASE("A view that lacks a shard its node has written to tells that total_shards is too large") {
-  ClientOptions options = watched_nodes(1);
-  options.pin_shards = false;  // The script's keys then pass through several shards, as real keys do.
-  Script script{options};
+  Script script{watched_nodes(1)};
   script.claims(0, {0});
+  script.get(3);
   const auto put = script.put(9);
   for (int i = 0; i < 10 && put.pending(); ++i) {
     for (const OnWire& request : script.unanswered())
@@ -476,7 +475,7 @@ TEST_CASE("A view that lacks a shard its node has written to tells that total_sh
   script.claims(0, {0});
   REQUIRE(script.warnings.size() == 1);
   CHECK(script.warnings[0].kind == WarningKind::shard_count_mismatch);
-  CHECK(script.warnings[0].shard == 1);  // the lowest shard that is proven not to exist
+  CHECK(script.warnings[0].shard == 3);  // the lowest shard that is proven not to exist
   script.wait(1s);
   script.claims(0, {0});
   CHECK(script.warnings.size() == 1);

@@ -27,7 +27,7 @@ FlowHost::FlowHost(const Scenario& scenario, Agenda& agenda, Trace& trace, Serve
       flow_(
           scenario.options, session_, admission_, [&agenda] { return agenda.now(); },
           [this](const std::string& node) { return mutated(network_.traffic(node_of_address(node).value())); }) {
-  private_keys_.denies_measurements = true;
+  private_keys_.offset = 1;  // The entry of a rival in the same commit has this offset, and so looks like the own.
   if (scenario.stays) session_.expect_program_to_stay();
   post([this] { session_.start(agenda_.now()); });
 }

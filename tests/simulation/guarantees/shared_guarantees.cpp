@@ -176,7 +176,14 @@ bool SharedGuarantees::may_overlap(const Request& first, const Request& second) 
   const TimePoint first_began = *first.record->opening_began;
   const TimePoint second_began = *second.record->opening_began;
   if (!clients_[first.client].may_write_ || may_trust_wrong_hint(first) || may_trust_wrong_hint(second)) return true;
-  if (!clients_[second.client].may_write_ && second_began < first_began + time_to_notice_lock) return true;
+  // A client that may not write opens a shard when it has found the lock free. A freeze can make that finding old.
+  const auto delays_notice = [&](const auto& freeze) {
+    return freeze.first < first_began + time_to_notice_lock && second_began < freeze.second + time_to_notice_lock;
+  };
+  const OfClient& later = clients_[second.client];
+  if (!later.may_write_ &&
+      (second_began < first_began + time_to_notice_lock || std::ranges::any_of(later.freezes_, delays_notice)))
+    return true;
   return std::ranges::any_of(clients_[first.client].freezes_, [&](const auto& freeze) {
     const auto& [from, to] = freeze;
     return to > first_began && std::min(to, second_began) > from + harmless_freeze;
