@@ -40,7 +40,7 @@ class KeyEntries {
   using Items = std::vector<std::shared_ptr<const value_type>>;
 
  public:
-  class const_iterator {
+  class const_iterator {  // NOLINT(readability-identifier-naming): the name of the standard containers
    public:
     using iterator_category = std::forward_iterator_tag;
     using value_type = KeyEntries::value_type;

@@ -211,6 +211,8 @@ void Session::on_reply(Reply&& reply, TimePoint now) {
     op->in_flight.remove(reply.id);
     if (is_late && !takes_late_reply(*op, *call, reply, now)) op = nullptr;
   }
+  // A snapshot can discard a write that has its index in the log, such as one of the lock. That lowers the offset.
+  if (call->method == wire::Method::snapshot_shard) confirmer_.on_leader_change(call->shard);
   if (call->opens) end_opening(reply, *call, now);
   // A refused token does not make a node unready while its topology stream is connected. That stream has already been
   // accepted, so if no further request went to the node, `wait_ready` would time out even with a renewed token.

@@ -307,4 +307,7 @@ TEST_CASE("Seed 700440: a read that waits for the lock tries its node again afte
 // The group had kept the later deadline of a member that was cancelled, and the loop was blocked beyond the others.
 TEST_CASE("Seed 703779: a group sends nothing after the deadlines of its remaining members") { check_seed(703779); }
 
+// A snapshot had discarded a write of the lock, so the client took the update's own entry for an older one.
+TEST_CASE("Seed 723137: an update is applied once after a snapshot has lowered the offset") { check_seed(723137); }
+
 }  // namespace norikv::simulation_seeds_test

@@ -267,7 +267,7 @@ void Users::check_recovered() const {
     // A client sees that shard 0 drops its creation of the lock only because the answer has waited for a commit, as it
     // always does on the real server. An immediate answer looks like that for an idempotency key that is used up.
     const bool hides_dropped_lock = scenario_.faults.dropping_shard == 0U && !scenario_.cluster.commit_delay;
-    if (hides_dropped_lock && trial.error && trial.error->message.contains("waited for the lock")) continue;
+    if (hides_dropped_lock && trial.error && trial.error->code == ErrorCode::deadline_exceeded) continue;
     const bool has_only_waited = trial.error && trial.error->code == ErrorCode::deadline_exceeded &&
                                  trial.error->phase == Phase::queued &&
                                  host_.guarantees().sender_of(trial).requests.empty();
@@ -279,7 +279,8 @@ void Users::check_recovered() const {
     if (trial.error && trial.error->maybe_applied && write != nullptr && write->corrects) continue;
     // So it is if a former leader refuses, and no view has told the client of the change. Views say nothing about the
     // shards that it only assumes.
-    const bool is_assumed = trial.error && trial.error->maybe_applied && !trial.error->shard;
+    const bool is_assumed = trial.error && trial.error->maybe_applied &&
+                            trial.error->shard.value_or(UINT32_MAX) >= scenario_.cluster.total_shards;
     const bool had_no_view = !scenario_.options.connection.watch_topology || is_assumed;
     if (write != nullptr && write->meaning.may_follow_append && had_no_view) continue;
     if (trial.error)

@@ -79,7 +79,7 @@ Outcome<void> run(const Import& import, Format format) {
     return attempt([&] { check_only(input, work); });
   }
   std::optional<FailedFile> failed;
-  const Outcome<void> opened = attempt([&] {
+  Outcome<void> opened = attempt([&] {
     if (import.failed) failed.emplace(*import.failed, input);
   });
   if (!opened) return opened;

@@ -46,7 +46,8 @@ void Guarantees::check_applied(const ObservedOperation& operation) const {
   std::uint32_t seen = 0;  // how often it was applied and visible
   for (const ObservedRequest& write : operation.requests) {
     if (!write.server->took_effect()) continue;
-    ++seen;
+    // The copy of a correction can fall into the next commit, where it stores the same bytes again.
+    if (!write.is_copy || seen == 0) ++seen;
     values.insert(write.value);
     const bool is_copied = &write + 1 == operation.latest_write() && operation.latest_write()->is_copy;
     if (write.succeeded() && &write != operation.latest_write() && !operation.repeatable && !is_copied)

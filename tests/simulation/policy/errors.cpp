@@ -69,7 +69,8 @@ std::size_t attempts_that_failed(const OperationRecord& operation) {
   if (!operation.is_write()) return operation.attempts.size();
   return static_cast<std::size_t>(
       std::count_if(operation.attempts.begin(), operation.attempts.end(), [](const AttemptRecord& attempt) {
-        return !attempt.succeeded() && (attempt.is_write() || (attempt.ended && !attempt.given_up));
+        // A read that may open a shard is left running when its operation goes on at another node.
+        return !attempt.succeeded() && (attempt.is_write() || (attempt.ended && !attempt.given_up && !attempt.runs_on));
       }));
 }
 

@@ -73,7 +73,9 @@ void Policy::learn_open_shards(const OnWire& call, const core::Reply& reply, con
   }
   const bool broken =
       meaning.code == ErrorCode::unavailable && !call.given_up && reply.sent != core::Sent::refused_unprocessed;
-  if (broken && !open.streams) stream_lost(call.node);
+  // A proxy may refuse just the client's own keys with an error page, which is no sign of a restart.
+  const bool may_be_refusal = call.is_own && reply.http_status / 100 == 4;
+  if (broken && !may_be_refusal && !open.streams) stream_lost(call.node);
 }
 
 }  // namespace norikv::simulation

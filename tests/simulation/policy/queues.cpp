@@ -65,7 +65,11 @@ void Policy::check_lane(const OperationRecord& operation) {
   std::vector<WriteOnServer>& writes = lanes_[operation.lane()].writes;
   std::erase_if(writes, [&](const WriteOnServer& write) {
     const AttemptRecord& attempt = operations_[write.operation].attempts[write.attempt];
-    return attempt.ended && *attempt.ended + options.lane_settle <= agenda_.now();
+    if (!attempt.ended) return false;
+    // A write that is still running when its correction fails is cancelled then, and the lane settles from then on.
+    const std::optional<TimePoint> last_ended = operations_[write.operation].last_write()->ended;
+    const TimePoint ended = attempt.given_up && last_ended ? std::min(*attempt.ended, *last_ended) : *attempt.ended;
+    return ended + options.lane_settle <= agenda_.now();
   });
   const auto may_overlap = [&](const OperationRecord& other) {
     return (operation.by_key || other.by_key) && other.key != operation.key && !operation.is_snapshot() &&
