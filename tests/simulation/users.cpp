@@ -267,16 +267,17 @@ void Users::check_recovered() const {
     // A client sees that shard 0 drops its creation of the lock only because the answer has waited for a commit, as it
     // always does on the real server. An immediate answer looks like that for an idempotency key that is used up.
     const bool hides_dropped_lock = scenario_.faults.dropping_shard == 0U && !scenario_.cluster.commit_delay;
-    if (hides_dropped_lock && trial.error && trial.error->code == ErrorCode::deadline_exceeded) continue;
-    const bool has_only_waited = trial.error && trial.error->code == ErrorCode::deadline_exceeded &&
-                                 trial.error->phase == Phase::queued &&
-                                 host_.guarantees().sender_of(trial).requests.empty();
+    const bool was_never_sent = trial.error && trial.error->code == ErrorCode::deadline_exceeded &&
+                                host_.guarantees().sender_of(trial).requests.empty();
+    if (hides_dropped_lock && was_never_sent) continue;
+    const bool has_only_waited = was_never_sent && trial.error->phase == Phase::queued;
     if (trial.is_write() && waits_with_snapshot && has_only_waited) continue;
     // If the acknowledgement or the read-back took too long, an unknown outcome is correct.
     const ObservedRequest* const write = host_.guarantees().sender_of(trial).latest_write();
     if (trial.error && trial.error->maybe_applied && write != nullptr && write->succeeded()) continue;
     // So it is if another client has written the key at the same moment, and the correction has failed.
-    if (trial.error && trial.error->maybe_applied && write != nullptr && write->corrects) continue;
+    if (trial.error && trial.error->cause == ErrorCause::concurrent_write && write != nullptr && write->corrects)
+      continue;
     // So it is if a former leader refuses, and no view has told the client of the change. Views say nothing about the
     // shards that it only assumes.
     const bool is_assumed = trial.error && trial.error->maybe_applied &&

@@ -88,7 +88,7 @@ class Crowd {
         "counter", {.deadline = deadline}, raise,
         [this, client, deadline](const norikv::Result<norikv::Updated>& updated) {
           // Whose turn never came runs out of time. Shortly before, a read that the server fails is not tried again.
-          const bool at_end = std::chrono::steady_clock::now() >= end_ - 250ms;
+          const bool at_end = std::chrono::steady_clock::now() >= deadline - 250ms;
           // An update reports its last conflict if it has no time for another round.
           const bool has_no_round_left = !updated && updated.error().code == norikv::ErrorCode::precondition_failed &&
                                          std::chrono::steady_clock::now() >= deadline - 1s;

@@ -178,7 +178,12 @@ bool SharedGuarantees::may_overlap(const Request& first, const Request& second) 
   if (!clients_[first.client].may_write_ || may_trust_wrong_hint(first) || may_trust_wrong_hint(second)) return true;
   // A client that may not write opens a shard when it has found the lock free. A freeze can make that finding old.
   const auto delays_notice = [&](const auto& freeze) {
-    return freeze.first < first_began + time_to_notice_lock && second_began < freeze.second + time_to_notice_lock;
+    const auto is_later_read = [&](const Request& each) {
+      return each.client == second.client && each.key == util::lock_key && !each.writes &&
+             each.record->served > freeze.second && each.record->served < second_began;
+    };
+    return freeze.first < first_began + time_to_notice_lock && second_began < freeze.second + time_to_notice_lock &&
+           std::ranges::none_of(requests_, is_later_read);
   };
   const OfClient& later = clients_[second.client];
   if (!later.may_write_ &&

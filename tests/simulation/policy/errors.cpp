@@ -67,11 +67,16 @@ bool is_unconfirmed_vector_write(const OperationRecord& operation, const Scenari
 // still in flight.
 std::size_t attempts_that_failed(const OperationRecord& operation) {
   if (!operation.is_write()) return operation.attempts.size();
-  return static_cast<std::size_t>(
-      std::count_if(operation.attempts.begin(), operation.attempts.end(), [](const AttemptRecord& attempt) {
-        // A read that may open a shard is left running when its operation goes on at another node.
-        return !attempt.succeeded() && (attempt.is_write() || (attempt.ended && !attempt.given_up && !attempt.runs_on));
-      }));
+  // A read that may open a shard is left running when a read at another node has taken its place.
+  const auto is_superseded = [&](const AttemptRecord& read) {
+    return read.runs_on && std::ranges::any_of(operation.attempts, [&](const AttemptRecord& other) {
+             return &other > &read && other.succeeded() && other.ended <= read.ended;
+           });
+  };
+  return static_cast<std::size_t>(std::ranges::count_if(operation.attempts, [&](const AttemptRecord& attempt) {
+    return !attempt.succeeded() &&
+           (attempt.is_write() || (attempt.ended && !attempt.given_up && !is_superseded(attempt)));
+  }));
 }
 
 }  // namespace

@@ -68,7 +68,10 @@ void Policy::check_lane(const OperationRecord& operation) {
     if (!attempt.ended) return false;
     // A write that is still running when its correction fails is cancelled then, and the lane settles from then on.
     const std::optional<TimePoint> last_ended = operations_[write.operation].last_write()->ended;
-    const TimePoint ended = attempt.given_up && last_ended ? std::min(*attempt.ended, *last_ended) : *attempt.ended;
+    constexpr Duration time_to_cancel = std::chrono::milliseconds{10};
+    const TimePoint ended = attempt.given_up && last_ended
+                                ? std::clamp(*last_ended, *attempt.ended - time_to_cancel, *attempt.ended)
+                                : *attempt.ended;
     return ended + options.lane_settle <= agenda_.now();
   });
   const auto may_overlap = [&](const OperationRecord& other) {
