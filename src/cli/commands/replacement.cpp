@@ -31,7 +31,8 @@ Replacement::~Replacement() {
 }
 
 bool Replacement::commit() {
-  if (std::fflush(file_.get()) != 0 || std::ferror(file_.get()) != 0) return false;
+  if (std::fflush(file_.get()) != 0 || std::ferror(file_.get()) != 0 || ::fsync(::fileno(file_.get())) != 0)
+    return false;
   if (::rename(temporary_.c_str(), target_.c_str()) != 0) return false;
   file_.reset();
   return true;
