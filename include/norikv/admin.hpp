@@ -59,9 +59,9 @@ class Admin {
   /// all shards. With `WriteOptions::combine`, it can pass earlier writes that still wait for another write of their
   /// key. If it must follow all earlier writes, start it from the callback of `Client::drain`.
   ///
-  /// Other clients need not pause if they confirm their writes. A confirmed write has been applied, and a discarded one
-  /// is sent again or fails. Pause only the writers that do not read back, because they can report a discarded write as
-  /// a success: other SDKs, clients with `Confirm::never`, and vector writes (stored in shard 0).
+  /// Pause other clients that write. Those that do not read back can report a discarded write as a success: other SDKs,
+  /// clients with `Confirm::never`, and vector writes (stored in shard 0). Any other client sends such a write again,
+  /// but it can then misread the shard's versions, and apply a later update twice.
   NORIKV_EXPORT Operation snapshot_shard(std::uint32_t shard, AdminOptions options, ShardInfoCallback callback) const;
   NORIKV_EXPORT Operation snapshot_shard(std::uint32_t shard, ShardInfoCallback callback) const;
 
