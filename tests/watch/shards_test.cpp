@@ -101,7 +101,7 @@ TEST_CASE("Polls that start together need few turns, and keep their interval") {
   CHECK(longest <= 1s);
   // There are at most 11 rounds, and each needs one turn for every 32 keys of its largest shard.
   CHECK(flags.started.size() <= 11 * flags.values.size());
-  CHECK(turns.size() <= 11 * 7);
+  CHECK(turns.size() <= 11UZ * 7);
 }
 
 }  // namespace norikv::watch_shards_test
