@@ -67,11 +67,11 @@ bool is_unconfirmed_vector_write(const OperationRecord& operation, const Scenari
 // still in flight.
 std::size_t attempts_that_failed(const OperationRecord& operation) {
   if (!operation.is_write()) return operation.attempts.size();
-  // A read that may open a shard is left running when a read at another node has taken its place.
+  // A read can be left running although a read at another node has taken its place.
   const auto is_superseded = [&](const AttemptRecord& read) {
-    return read.runs_on && std::ranges::any_of(operation.attempts, [&](const AttemptRecord& other) {
-             return &other > &read && other.succeeded() && other.ended <= read.ended;
-           });
+    return std::ranges::any_of(operation.attempts, [&](const AttemptRecord& other) {
+      return &other > &read && other.succeeded() && other.ended < read.ended;
+    });
   };
   return static_cast<std::size_t>(std::ranges::count_if(operation.attempts, [&](const AttemptRecord& attempt) {
     return !attempt.succeeded() &&

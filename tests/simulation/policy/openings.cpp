@@ -1,10 +1,7 @@
 #include <algorithm>
 #include <utility>
 
-#include <norikv/routing.hpp>
-
 #include "simulation/policy/policy.hpp"
-#include "util/own_keys.hpp"
 
 // The rules for a request whose shard may be closed: it is the only one, and a read has 15 minutes and stays.
 namespace norikv::simulation {
@@ -77,7 +74,7 @@ void Policy::learn_open_shards(const OnWire& call, const core::Reply& reply, con
   const bool broken =
       meaning.code == ErrorCode::unavailable && !call.given_up && reply.sent != core::Sent::refused_unprocessed;
   // A proxy may refuse just the lock with an error page, which is no sign of a restart.
-  const bool may_be_refusal = call.key == key_hash(util::lock_key) && reply.http_status / 100 == 4;
+  const bool may_be_refusal = call.is_of_lock && reply.http_status / 100 == 4;
   if (broken && !may_be_refusal && !open.streams) stream_lost(call.node);
 }
 
