@@ -102,7 +102,7 @@ def tidy_checks(files: list[Path], build: Path, tidy: str) -> list[Command]:
         unit = build / "lint" / f"unit{number}.cpp"
         unit.write_text("".join(f'#include "{file}"  // NOLINT(bugprone-suspicious-include)\n' for file in members))
         commands.append([tidy, "--quiet", f"--config-file={ROOT / '.clang-tidy'}", f"--header-filter={only_new}", unit,
-                         "--", *unit_flags, f"-I{ROOT / 'include'}", f"-I{ROOT / 'src'}"])
+                         "--", *unit_flags, f"-I{ROOT / 'include'}", f"-I{ROOT / 'src'}", f"-isystem{build / 'proto'}"])
     return commands
 
 
