@@ -199,6 +199,7 @@ Poller::Key* Poller::try_start(std::size_t limit, TimePoint now) {
     if (!std::exchange(key.may_open_, false) && key.has_been_read() && server_.awaits_listing(key.hash_)) {
       move_to(waiting_, key, Key::Place::waiting, now);
       if (!delay_) delay_.emplace(random_, server_.progress(), now);
+      if (!shard.queue.empty()) dequeue_first(shard);  // No poll will end and do that.
       continue;
     }
     move_to(polls_, key, Key::Place::poll, now);

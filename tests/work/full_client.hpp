@@ -71,7 +71,8 @@ class FullClient : private test::Driver::Host, private watch::Server {
   // watch::Server
   [[nodiscard]] bool awaits_listing(std::uint64_t hash) const override;
   [[nodiscard]] std::uint32_t total_shards() const override { return session_.total_shards(); }
-  [[nodiscard]] std::uint64_t progress() const override { return open_.size(); }
+  /// It keeps changing, so that the random `OpeningDelay` can't end for only one of two clients that are compared.
+  [[nodiscard]] std::uint64_t progress() const override { return now_.time_since_epoch() / std::chrono::seconds{1}; }
   [[nodiscard]] std::optional<Error> failure_of(const watch::Poller::Key& key) const override;
   void test(Duration timeout, TimePoint now) override;
 

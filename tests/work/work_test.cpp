@@ -4,7 +4,6 @@
 #include <cstdint>
 
 #include "support/catch.hpp"
-#include "util/assert.hpp"
 #include "work/counter.hpp"
 #include "work/full_client.hpp"
 
@@ -33,15 +32,10 @@ Work work_of(const Load& load, Step event, bool fails_fast, std::size_t size) {
   client.run_for(300ms);
   REQUIRE(client.pending() >= size / 2);
   static_cast<void>(client.take_longest_turn());
-  // The invariants visit all operations after each input if there are few, as there are with polls. Users don't run
-  // them.
-  const auto handler = util::assertion_handler;
-  if (load.start == &FullClient::start_watches) util::assertion_handler = nullptr;
   const std::uint64_t before = work_so_far();
   (client.*event)();
   const std::uint64_t of_call = work_so_far() - before;
   client.run_for(6s);
-  util::assertion_handler = handler;
   return {static_cast<double>(work_so_far() - before),
           static_cast<double>(std::max(of_call, client.take_longest_turn()))};
 }
