@@ -47,7 +47,8 @@ WriteStep WriteFsm::on_first_read(const WriteContext& context, std::optional<Ent
   if (!request_.conditional) return enter(Stage::request);
   const bool has_value = !request_.is_update() || request_.conditional->decided;
   if (has_value && version_of(found) == request_.expected) return enter(Stage::request);
-  if (!may_decide_again()) return fail_condition(version_of(found));
+  const bool may_go_on = has_value ? try_begin_round(context, version_of(found)) : may_decide_again();
+  if (!may_go_on) return fail_condition(version_of(found));
   return decide(std::move(found));
 }
 

@@ -188,6 +188,20 @@ TEST_CASE("An update that was lost is written again as it was decided, if the ke
   CHECK(update.updated()->rounds == 1);
 }
 
+TEST_CASE("An update that was lost fails its condition if the key has changed, and no time is left for a round") {
+  Confirming script;
+  script.own_keys->offset = -1;
+  const TimePoint began = script.now();
+  const auto update = script.update(0, store_more, {.timeout = 600ms});
+  script.before(missing());
+  script.acknowledge(1);
+  script.read_back(missing());
+  script.wait(began + 590ms - script.now());
+  script.before(found("other", 2));
+  CHECK(update.failed_with(ErrorCode::precondition_failed));
+  CHECK_FALSE(update.error().maybe_applied);
+}
+
 TEST_CASE("A read-back does not wait again behind the reads that wait for a slot") {
   ClientOptions options = Confirming::options_with(test::ordered_writes);
   options.limits.in_flight_per_node = 1;
