@@ -76,7 +76,8 @@ enum class KeyChange : std::uint8_t {
 ///
 /// Polls of values above 1 KiB are also limited to what the network carries, so that other operations wait behind about
 /// 128 KiB of them, or one value. Polls of smaller values can add another 128 KiB, so both kinds together can hold
-/// about 256 KiB. While the limit on large values matters, one more get every 2 s measures the round trip.
+/// about 256 KiB. A shard that begins to stall can fill that limit once, for about a second. While the limit on large
+/// values matters, one more get every 2 s measures the round trip.
 ///
 /// After an outage a poll opens its shard as a get does. A client that can't take the lock for that
 /// (docs/reference.md#limits-of-the-lock) first leaves it to other programs: a key that has been read before waits

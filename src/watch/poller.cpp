@@ -156,9 +156,13 @@ void Poller::dequeue_first(Shard& shard) {
 void Poller::check_queues(std::size_t limit) {
   const std::size_t share = share_of(limit);
   for (auto& [number, shard] : shards_) {
+    if (shard.has_no_room_for_bytes()) continue;
     for (std::size_t polls = shard.polls; polls < share && !shard.queue.empty(); ++polls) dequeue_first(shard);
   }
-  std::erase_if(shards_, [](const auto& each) { return each.second.polls == 0 && each.second.queue.empty(); });
+  std::erase_if(shards_, [](const auto& each) {
+    const Shard& shard = each.second;
+    return shard.polls == 0 && shard.queue.empty() && !shard.is_failing;
+  });
 }
 
 bool Poller::has_queued_keys() const {
@@ -170,6 +174,11 @@ bool Poller::has_queued_keys() const {
 std::size_t Poller::bytes_to_reserve(const Key& key) const {
   const std::size_t expected = key.value_size_.value_or(usual_size_);
   return expected <= small_value ? 0 : expected;
+}
+
+void Poller::release_bytes(Key& key) {
+  shards_.at(key.shard_).bytes -= key.share_.bytes;
+  window_.release(key.share_);
 }
 
 Poller::Key* Poller::try_start(std::size_t limit, TimePoint now) {
@@ -191,7 +200,8 @@ Poller::Key* Poller::try_start(std::size_t limit, TimePoint now) {
     Key& key = *due.mapped();
     key.shard_ = jump_hash(key.hash_, server_.total_shards());
     Shard& shard = shards_[key.shard_];
-    if (shard.polls >= share_of(limit)) {
+    const std::size_t bytes = bytes_to_reserve(key);
+    if (shard.polls >= share_of(limit) || (bytes > 0 && shard.has_no_room_for_bytes())) {
       key.place_ = Key::Place::queue;
       key.in_schedule_ = shard.queue.insert(std::move(due));
       continue;
@@ -206,7 +216,8 @@ Poller::Key* Poller::try_start(std::size_t limit, TimePoint now) {
     ++shard.polls;
     key.polled_ = now;
     key.polls_again_ = false;
-    key.share_ = window_.reserve(bytes_to_reserve(key));
+    key.share_ = window_.reserve(bytes);
+    shard.bytes += bytes;
     key.state_.on_poll_start();
     return &key;
   }
@@ -224,8 +235,9 @@ void Poller::on_result(Key& key, Result<std::optional<Entry>> result, TimePoint 
   polls_.erase(key.in_list_);
   Shard& shard = shards_.at(key.shard_);
   --shard.polls;
+  shard.is_failing = !result;
   if (!shard.queue.empty()) dequeue_first(shard);
-  window_.release(key.share_);
+  release_bytes(key);
   if (!key.state_.has_subscribers()) return erase(key);
   if (result) {
     key.unreadable_since_.reset();
@@ -274,13 +286,14 @@ void Poller::check_polls(std::size_t limit, TimePoint now) {
     if (now < key->polled_ + shortest_outage) break;
     std::optional<Error> error = server_.failure_of(*key);
     if (!error) continue;
-    window_.release(key->share_);  // it must not hold up the keys of other shards
+    Shard& shard = shards_.at(key->shard_);
+    shard.is_failing = shard.is_failing || key->share_.bytes > 0;
+    release_bytes(*key);  // it must not hold up the keys of other shards
     // An election is part of the first use of a shard, and no outage.
     if (error->code == ErrorCode::not_leader) continue;
     ++failing;
     key->state_.on_outage(*error);
     // If all polls of a shard fail, the keys that wait for them can't be read either.
-    Shard& shard = shards_.at(key->shard_);
     if (++failing_by_shard[key->shard_] == shard.polls && try_interrupt_due(shard.queue, shard.checked, *error, now))
       shard.checked = TimePoint::min();
     failure = std::move(error);

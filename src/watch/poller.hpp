@@ -33,7 +33,7 @@ class Server;
 /// the shard at the same moment.
 ///
 /// Each shard may have an equal share of the polls in flight, so that one which stalls leaves room for the others. Its
-/// further keys wait in a queue of their own.
+/// further keys wait in a queue of their own. While its polls fail, only one of them takes room in the `ByteWindow`.
 ///
 /// So a key is in one of four places: in a schedule, in its shard's queue, among the waiting keys, or being polled.
 /// Keys with small values have their own schedule, so that they do not wait behind keys for which the `ByteWindow` has
@@ -106,7 +106,11 @@ class Poller {
 
  private:
   struct Shard {
+    [[nodiscard]] bool has_no_room_for_bytes() const { return is_failing && bytes > 0; }
+
     std::size_t polls = 0;
+    std::size_t bytes = 0;                 // of those polls in the window
+    bool is_failing = false;               // A poll has failed since the last one that succeeded.
     Schedule queue;                        // the keys that are due, and exceed the shard's share
     TimePoint checked = TimePoint::min();  // like `small_checked_`
   };
@@ -116,6 +120,7 @@ class Poller {
   void poll_soon(Key& key, TimePoint now);
   [[nodiscard]] TimePoint next_due(const Key& key);
   [[nodiscard]] std::size_t bytes_to_reserve(const Key& key) const;
+  void release_bytes(Key& key);
   [[nodiscard]] std::optional<TimePoint> next_start(const Schedule& keys, std::size_t limit) const;
   [[nodiscard]] Schedule::node_type take_due(std::size_t limit, TimePoint now);
   [[nodiscard]] std::size_t share_of(std::size_t limit) const;

@@ -67,6 +67,27 @@ TEST_CASE("Stalled shards interrupt all of their own keys, and delay no others")
   CHECK(flags.most_in_flight <= flags.limit);
 }
 
+TEST_CASE("A stalled shard delays the large values of others only at first, and interrupts all of its own") {
+  Flags flags{4, GENERATE(Start::at_random, Start::together)};
+  const std::string padding(GENERATE(8'000, 40'000), ' ');
+  flags.set_all(padding);
+  flags.run(2s);
+  flags.stalled = {2};
+  flags.run(4s);
+  for (int round = 1; round <= 12; ++round) {
+    flags.set_all(padding + std::to_string(round));
+    flags.run(1300ms);
+    const auto is_wrong = [&](const std::string& key) {
+      return flags.is_stalled(key) ? !flags.interrupted.contains(key) : flags.seen[key] != flags.values[key];
+    };
+    CHECK(std::ranges::count_if(std::views::keys(flags.values), is_wrong) == 0);
+  }
+  flags.stalled.clear();
+  flags.run(2s);
+  CHECK(flags.interrupted.empty());
+  CHECK((flags.seen == flags.values));
+}
+
 TEST_CASE(
     "The keys that wait for a shard are polled when the limit changes, and are forgotten with their subscribers") {
   Flags flags{4, Start::together};
