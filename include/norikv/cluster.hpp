@@ -188,7 +188,9 @@ enum class Availability : std::uint8_t {
   available,    ///< At least one node answers.
   unavailable,  ///< Every node is `NodeHealth::down`.
   /// The client can't tell, because the nodes that are not down send it no topology messages. Their streams have been
-  /// refused or have had no token for about 5 s, or `ConnectionOptions::watch_topology` is off.
+  /// refused or have had no token for about 5 s, or `ConnectionOptions::watch_topology` is off. Such a node counts as
+  /// down only if no node is reachable. A refusal with UNAVAILABLE or 5xx looks like an outage until requests have
+  /// succeeded for that time.
   unknown,
 };
 

@@ -138,6 +138,7 @@ class Session {
   [[nodiscard]] bool fails_fast(const Request& request, TimePoint now) const;
   /// Requires a `fail_fast_cutoff`.
   [[nodiscard]] Error outage_error() const;
+  [[nodiscard]] bool has_only_outages() const { return outages_.size() == cluster_state().node_count(); }
 
   // Outputs.
   /// The result is valid until the next call.
@@ -365,7 +366,6 @@ class Session {
   void end_search(const LeaderSearch::Search& search, TimePoint now);
 
   // session_outages.cpp
-  [[nodiscard]] bool has_only_outages() const { return outages_.size() == cluster_state().node_count(); }
   [[nodiscard]] bool is_fail_fast_active() const { return env_.options.fail_fast && has_only_outages(); }
   bool try_fail_fast(Operation& op, TimePoint now);
   [[nodiscard]] bool try_await_connection(Operation& op);

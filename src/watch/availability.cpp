@@ -9,7 +9,7 @@ namespace norikv::watch {
 AvailabilityTracker::AvailabilityTracker(const ClusterView& cluster, bool watches_topology)
     : watches_topology_(watches_topology) {
   for (const NodeView& node : cluster.nodes) add(node.address);
-  state_ = conclude();
+  state_ = conclude(false);
 }
 
 void AvailabilityTracker::add(const std::string& address) {
@@ -41,8 +41,8 @@ void AvailabilityTracker::on_event(const WarningEvent& event) {
     found->second.why_no_views = event.message;
 }
 
-bool AvailabilityTracker::update() {
-  std::optional<AvailabilityEvent> concluded = conclude();
+bool AvailabilityTracker::update(bool are_unreachable) {
+  std::optional<AvailabilityEvent> concluded = conclude(are_unreachable);
   if (!concluded) return false;
   const bool has_changed = !state_ || state_->state != concluded->state;
   state_ = std::move(concluded);
@@ -50,12 +50,12 @@ bool AvailabilityTracker::update() {
 }
 
 /// None while the client is still finding out about a node.
-std::optional<AvailabilityEvent> AvailabilityTracker::conclude() const {
+std::optional<AvailabilityEvent> AvailabilityTracker::conclude(bool are_unreachable) const {
   const auto answers = [](const Node& node) { return node.health == NodeHealth::up && node.has_stream; };
   if (std::ranges::any_of(std::views::values(nodes_), answers)) return AvailabilityEvent{Availability::available};
   AvailabilityEvent event{Availability::unavailable};
   for (const Node& node : std::views::values(nodes_)) {
-    const bool is_down = node.health == NodeHealth::down;
+    const bool is_down = node.health == NodeHealth::down && (are_unreachable || node.why_no_views.empty());
     if (!is_down && node.why_no_views.empty()) return std::nullopt;
     if (!is_down) event.state = Availability::unknown;
     event.reason.append(event.reason.empty() ? "" : "; ").append(is_down ? node.why_down : node.why_no_views);

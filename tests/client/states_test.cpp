@@ -150,8 +150,30 @@ TEST_CASE("availability is unknown, and never available, while the topology stre
   CHECK(next_of(guest, states).state == Availability::available);
 }
 
-TEST_CASE("availability is unknown without topology streams") {
-  const Cluster cluster = start();
+// The same 5 s.
+TEST_CASE("availability stays unknown while a node refuses its streams as unavailable, until it is unreachable") {
+  Cluster cluster = start();
+  const testing::Fault fault = cluster.reply_with(testing::replies::unavailable(), {.method = testing::Method::watch});
+  Guest guest{cluster};
+  std::vector<Availability> states;
+  const Subscription subscription = guest->availability().subscribe([&](auto event) { states.push_back(event.state); });
+  const auto is = [&](Availability state) { return !states.empty() && states.back() == state; };
+  REQUIRE(guest.loop().run_until(
+      [&] {
+        if (guest->stats().operations == 0) guest->get("key", [](const auto&) {});
+        return is(Availability::unknown);
+      },
+      60s));
+  states.clear();
+  REQUIRE(guest.loop().run_until([&] { return guest->cluster()->nodes[0].health == NodeHealth::down; }, 60s));
+  REQUIRE(guest.get("key"));
+  CHECK(states.empty());
+  cluster.stop(0);
+  CHECK(guest.loop().run_until([&] { return is(Availability::unavailable); }, 60s));
+}
+
+TEST_CASE("availability is unknown without topology streams, until the node is unreachable") {
+  Cluster cluster = start();
   ClientOptions options = cluster.client_options();
   options.connection.watch_topology = false;
   Guest guest{options};
@@ -159,6 +181,9 @@ TEST_CASE("availability is unknown without topology streams") {
   REQUIRE(guest.get("key"));
   CHECK(next_of(guest, states).state == Availability::unknown);
   CHECK(states.events.empty());
+  cluster.stop(0);
+  CHECK_FALSE(guest.get("key", {.timeout = 100ms}));
+  CHECK(next_of(guest, states).state == Availability::unavailable);
 }
 
 }  // namespace norikv::client_states_test

@@ -134,12 +134,12 @@ bool Events::has_other_members(const ClusterView& cluster) const {
   return !std::ranges::equal(cluster.members, member_list_->members, {}, fields, fields);
 }
 
-void Events::publish_states(const ClusterView& cluster) {
+void Events::publish_states(const ClusterView& cluster, bool are_unreachable) {
   if (has_other_members(cluster)) {
     member_list_ = MemberListEvent{{cluster.members.begin(), cluster.members.end()}};
     publisher<MemberListEvent>().publish(*member_list_);
   }
-  if (availability_.update()) publisher<AvailabilityEvent>().publish(*availability_.state());
+  if (availability_.update(are_unreachable)) publisher<AvailabilityEvent>().publish(*availability_.state());
 }
 
 }  // namespace norikv::detail

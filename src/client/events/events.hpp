@@ -44,7 +44,7 @@ class Events {
   void publish(const WarningEvent& event);
   void publish(const LoadEvent& event) { publisher<LoadEvent>().publish(event); }
   /// Publishes the list of members and the availability, if they have changed.
-  void publish_states(const ClusterView& cluster);
+  void publish_states(const ClusterView& cluster, bool are_unreachable);
   [[nodiscard]] bool has_other_members(const ClusterView& cluster) const;
   /// Logs a warning that has no event.
   void warn(const std::string& line) const {

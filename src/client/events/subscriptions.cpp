@@ -57,7 +57,7 @@ void ClientCore::publish_states_later() {
   if (std::exchange(are_states_due_, true)) return;
   session_.defer([this] {
     are_states_due_ = false;
-    events_.publish_states(*session_.cluster());
+    events_.publish_states(*session_.cluster(), session_.has_only_outages());
   });
 }
 
