@@ -1,5 +1,6 @@
 #include <norikv/error.hpp>
 
+#include <algorithm>
 #include <iterator>
 
 #include <fmt/format.h>
@@ -129,18 +130,21 @@ bool same_outcome(const Attempt& one, const Attempt& other) {
   return one.node == other.node && one.outcome == other.outcome && one.detail == other.detail;
 }
 
-/// "127.0.0.1:7447 not_leader \"NOT_LEADER\" 15 times in 4.2 ms, ...": consecutive equal attempts are merged.
+/// "127.0.0.1:7447 not_leader \"NOT_LEADER\" 15 times in at most 1.2 ms each, ...": consecutive equal attempts are
+/// merged. Their times are not added, because attempts can overlap.
 std::string describe_attempts(const std::vector<Attempt>& attempts) {
   std::string line;
   for (auto first = attempts.begin(); first != attempts.end();) {
     auto last = first;
-    Duration time{};
-    for (; last != attempts.end() && same_outcome(*first, *last); ++last) time += last->duration;
+    Duration longest{};
+    for (; last != attempts.end() && same_outcome(*first, *last); ++last) longest = std::max(longest, last->duration);
     if (!line.empty()) line += ", ";
     line += fmt::format("{} {}", util::one_line(first->node), to_string(first->outcome));
     if (!first->detail.empty()) line += fmt::format(" \"{}\"", util::one_line(first->detail));
-    if (const auto times = std::distance(first, last); times > 1) line += fmt::format(" {} times", times);
-    line += fmt::format(" in {}", util::to_text(time));
+    if (const auto times = std::distance(first, last); times > 1)
+      line += fmt::format(" {} times in at most {} each", times, util::to_text(longest));
+    else
+      line += fmt::format(" in {}", util::to_text(longest));
     first = last;
   }
   return line;

@@ -159,15 +159,15 @@ TEST_CASE("A failed write is described with place, outcome and attempts") {
         "127.0.0.1:7448 deadline_exceeded in 4.99 s");
 }
 
-TEST_CASE("Equal attempts in a row are described once") {
+TEST_CASE("Equal attempts in a row are described once, with their longest time, because they can overlap") {
   Error error = make(ErrorCode::not_leader, "no node leads the shard");
   for (int attempt = 0; attempt < 16; ++attempt) {
-    error.attempts.push_back({"n:1", ErrorCode::not_leader, "NOT_LEADER", 250us});
+    error.attempts.push_back({"n:1", ErrorCode::not_leader, "NOT_LEADER", attempt == 3 ? 4ms : 1ms});
   }
   error.attempts_made = 40;
   CHECK(error.describe() ==
         "not_leader: no node leads the shard; 40 attempts (16 of them listed): n:1 not_leader \"NOT_LEADER\" 16 times "
-        "in 4 ms");
+        "in at most 4 ms each");
 }
 
 TEST_CASE("A version mismatch is described with both versions") {
