@@ -4,6 +4,7 @@
 #include <atomic>
 #include <chrono>
 #include <set>
+#include <string>
 #include <thread>
 #include <utility>
 
@@ -21,21 +22,23 @@ constexpr Duration longest_wait = 2min;
 
 thread_local std::set<const ExitWait*> instances;
 
-/// Returns when a view lists the shard, when views stop coming, or when `may_go_on` says so.
-void await_listing(const detail::AwaitedOpening& opening, ClientOptions options,
+/// Returns true when a view lists the shard, and false when views stop coming or `may_go_on` says so.
+bool await_listing(const detail::AwaitedOpening& opening, ClientOptions options,
                    const std::function<bool()>& may_go_on) {
   options.nodes = {opening.node};
   std::atomic<bool> has_stream_ended = false;
   const Result<Client> watcher = Client::create(std::move(options));
-  if (!watcher) return;
+  if (!watcher) return false;
   const Subscription streams = watcher->connections().subscribe([&](const ConnectionEvent& event) {
     if (event.state == ConnectionState::backing_off) has_stream_ended = true;
   });
   for (; !has_stream_ended && may_go_on(); std::this_thread::sleep_for(20ms)) {
     const std::shared_ptr<const ClusterView> view = watcher->cluster();
     const auto is_listed = [&](std::size_t shard) { return shard < view->shards.size() && view->shards[shard].listed; };
-    if (std::ranges::any_of(opening.shards, is_listed) || view->nodes.front().health == NodeHealth::down) return;
+    if (std::ranges::any_of(opening.shards, is_listed)) return true;
+    if (view->nodes.front().health == NodeHealth::down) break;
   }
+  return false;
 }
 
 }  // namespace
@@ -56,13 +59,15 @@ void ExitWait::wait_for_all(std::function<void()> on_slow) {
     if (on_slow && waited >= longest_silent_wait) std::exchange(on_slow, nullptr)();
     return waited < longest_wait;
   };
+  std::set<std::string> lost_nodes;
   for (const ExitWait* const each : instances) {
     for (const detail::AwaitedOpening& opening : detail::ClientAccess::awaited_openings(each->client_)) {
+      if (lost_nodes.contains(opening.node)) continue;
       ClientOptions options = each->options_;
       // The user's function for tokens needs Node's loop.
       if (const Token token{detail::ClientAccess::last_token(each->client_)}; !token.text.empty())
         options.tokens.source = [token](TokenReason, const TokenReply& reply) { reply.succeed(token); };
-      await_listing(opening, std::move(options), may_go_on);
+      if (!await_listing(opening, std::move(options), may_go_on)) lost_nodes.insert(opening.node);
     }
   }
 }
