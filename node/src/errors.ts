@@ -128,7 +128,7 @@ export class BulkError extends NorikvError {
       attempts: first.attempts ?? [],
     }, 'cause' in first ? { cause: first.cause } : {});
     this.stopped = stopped !== null;
-    Object.defineProperty(this, 'result', { enumerable: false });  // It has keys, and can be long.
+    Object.defineProperty(this, 'result', { get: () => result, enumerable: false });  // It has keys, and can be long.
   }
 }
 
@@ -170,9 +170,9 @@ export function toError(error: unknown, signal?: AbortSignal, key?: Bytes): unkn
   return key === undefined ? converted : withKey(converted, key);
 }
 
-/** Gives an error the property `key`, as `NorikvError.key` describes it. */
+/** Gives an error the property `key`, as `NorikvError.key` describes it. Even `%o` does not print the value of a getter. */
 export function withKey<Thrown extends Error>(error: Thrown, key: Bytes): Thrown {
-  return Object.defineProperty(error, 'key', { value: key, writable: true, configurable: true });
+  return Object.defineProperty(error, 'key', { get: () => key, configurable: true });
 }
 
 function errorOf(native: NativeError, signal: AbortSignal | undefined): NorikvError {

@@ -174,7 +174,7 @@ test('logging or serialising an error does not show its key', async (t) => {
   for (const error of errors) {
     assert.match(error.key ?? error.result.failed[0].key, /SECRET/);
     for (const form of [error, { ...error }, structuredClone(error), JSON.stringify(error)])
-      assert.doesNotMatch(inspect(form, { depth: null }), /SECRET/);
+      assert.doesNotMatch(inspect(form, { depth: null, showHidden: true }), /SECRET/);
   }
 });
 
