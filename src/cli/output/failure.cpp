@@ -44,8 +44,8 @@ std::string name_of(std::string_view option, const Target& target) {
 }
 
 std::string opening_message(const Error& error, const Target& target) {
-  if (target.timeout >= std::chrono::seconds{60}) return error.message;  // the client waits no longer for an opening
-  return fmt::format("{}; a slow opening needs a longer --timeout, up to 60s", error.message);
+  if (target.timeout >= std::chrono::minutes{15}) return error.message;  // the client waits no longer for an opening
+  return fmt::format("{}; a slow opening needs a longer --timeout, up to 15m", error.message);
 }
 
 /// A test server is no remedy for the outage of a server that the user has named.

@@ -261,14 +261,16 @@ TEST_CASE("a failed system call says what and why") {
   CHECK(system_failure("can't write to stdout", ENOSPC).message == "can't write to stdout: No space left on device");
 }
 
-TEST_CASE("a shard that is being opened needs a longer timeout, up to a minute") {
+TEST_CASE("a shard that is being opened needs a longer timeout, up to 15 minutes") {
   Error error = error_of(ErrorCode::deadline_exceeded, {refused});  // from before the restart
   error.cause = ErrorCause::shard_opening;
   const std::string text = client_failure(error, target).message;
   CHECK(contains(text, error.message));
-  CHECK(contains(text, "longer --timeout, up to 60s"));
+  CHECK(contains(text, "longer --timeout, up to 15m"));
   Target patient = target;
   patient.timeout = 60s;
+  CHECK(client_failure(error, patient).message == text);
+  patient.timeout = 15min;
   CHECK(client_failure(error, patient).message == error.message);
 }
 
