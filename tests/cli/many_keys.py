@@ -198,6 +198,15 @@ class Import(WithServer):
         self.assertEqual(run(*self.url, "import", self.left)[0], 0)
         self.assertEqual(run(*self.url, "get", "old")[0], 0)
 
+    def test_failed_file_behind_link(self) -> None:
+        """a symbolic link that is given to --failed stays, whether or not its target exists"""
+        link = Path(self.left + ".link")
+        link.symlink_to(Path(self.left).name)
+        Path(self.left).unlink(missing_ok=True)
+        for _ in range(2):
+            self.assertEqual(run(*self.url, "import", self.file(table(1)), "--failed", str(link))[0], 0)
+            self.assertEqual((link.is_symlink(), Path(self.left).read_text()), (True, ""))
+
     def test_killed_import(self) -> None:
         """the file of --failed is marked while a file is imported, and half a line does not make it foreign"""
         Path(self.left).write_text(OLD + OLD[:9])

@@ -12,11 +12,24 @@
 
 namespace norikv::cli {
 
-Replacement::Replacement(const std::string& path, mode_t mode) {
-  // A symbolic link stays, and its target is replaced.
-  std::error_code unresolved;
-  target_ = std::filesystem::canonical(path, unresolved);
-  if (unresolved) target_ = path;
+namespace {
+
+/// Where a path leads, even if that file does not exist yet.
+std::filesystem::path target_of(std::filesystem::path path) {
+  constexpr int most_links = 40;  // as in Linux
+  for (int links = 0; links < most_links; ++links) {
+    std::error_code is_no_link;
+    const std::filesystem::path next = std::filesystem::read_symlink(path, is_no_link);
+    if (is_no_link) break;
+    path = path.parent_path() / next;
+  }
+  return path;
+}
+
+}  // namespace
+
+// A symbolic link stays, and its target is replaced.
+Replacement::Replacement(const std::string& path, mode_t mode) : target_(target_of(path)) {
   if (struct stat old{}; ::stat(target_.c_str(), &old) == 0) {
     if (::access(target_.c_str(), W_OK) != 0) return;
     mode &= old.st_mode;
