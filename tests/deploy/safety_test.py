@@ -90,6 +90,7 @@ class Proxy(WithStandIns):
         (self.folder / "fail-trial").touch()  # ends each run early
         start = "global\n  setenv OWN a\n  presetenv PRESET b\n# setenv secret c\n  setenv secrets d\n"
         for token, is_cut in [('"Bearer ab$secret"', True), ('"Bearer ${secret}"', True), ("'Bearer ab$secret'", False),
+                              ('"Bearer ab$secret-cd"', True), (r'"Bearer a\"b$secret"', True), ('"Bearer ${secret-ab}"', False),
                               (r'"Bearer ab\$secret"', False), ('"Bearer ${TOKEN}"', False), ('"Bearer $OWN${PRESET}"', False)]:
             with self.subTest(token):
                 self.refused("single quotes" if is_cut else "can't start", status=REFUSED if is_cut else 1,
