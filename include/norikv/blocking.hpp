@@ -130,6 +130,9 @@ class Client {
   [[nodiscard]] Result<Removed> remove(std::string_view key, RemoveOptions options = {}) {
     return detail::wait(*client_, [&] { return future::remove(*client_, key, std::move(options)); });
   }
+  /// Two texts in braces would be taken for the ends of one key. Use `get_many` or `remove_many`.
+  void get(norikv::detail::TwoTexts, GetOptions = {}) = delete;
+  void remove(norikv::detail::TwoTexts, RemoveOptions = {}) = delete;
   [[nodiscard]] BulkResult put_many(EntrySource entries, BulkOptions options = {}) {
     return detail::wait(*client_, [&] { return future::put_many(*client_, std::move(entries), std::move(options)); });
   }

@@ -49,7 +49,7 @@ class Source {
   /// Any other range, such as a map or a view, is copied here. The exception is a move-only, single-pass range that is
   /// moved in, such as a `std::generator`, and a view of one. That is read like the function `next` below, so it must
   /// not block or throw, and what it refers to must live until the call has ended. A view of a container is always
-  /// copied.
+  /// copied, also if it combines the container with a generator.
   template <class Range>
   requires std::constructible_from<T, detail::ranges::Element<Range>> Source(Range&& range) {
     if constexpr (detail::ranges::is_read_later<Range>) {

@@ -160,6 +160,12 @@ class Client {
   NORIKV_EXPORT Operation remove(std::string_view key, RemoveOptions options, RemoveCallback callback);
   NORIKV_EXPORT Operation remove(std::string_view key, RemoveCallback callback);
 
+  /// Two texts in braces would be taken for the ends of one key. Use `get_many` or `remove_many`.
+  void get(detail::TwoTexts, GetOptions, GetCallback) = delete;
+  void get(detail::TwoTexts, GetCallback) = delete;
+  void remove(detail::TwoTexts, RemoveOptions, RemoveCallback) = delete;
+  void remove(detail::TwoTexts, RemoveCallback) = delete;
+
   /// Stores any number of entries, each like an independent `put`, and calls back once. They are pipelined at the
   /// rate that each shard completes them, within a quarter of `LimitOptions::operations`. Only a client with one write
   /// in flight per shard and `Confirm::never` sends them one at a time.

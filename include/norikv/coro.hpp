@@ -75,6 +75,10 @@ namespace norikv::coro {
       keys.size());
 }
 
+/// Two texts in braces would be taken for the ends of one key. Use `get_many` or `remove_many`.
+void get(Client&, norikv::detail::TwoTexts, GetOptions = {}) = delete;
+void remove(Client&, norikv::detail::TwoTexts, RemoveOptions = {}) = delete;
+
 [[nodiscard]] inline auto remove(Client& client, std::string_view key, RemoveOptions options = {}) {
   return detail::operation<Result<Removed>>(
       [&client, key = std::string{key}, options = std::move(options)](auto callback) mutable {

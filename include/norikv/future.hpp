@@ -88,6 +88,10 @@ template <class Outcome, class Submit>
       [&](auto callback) { client.get_many(keys, std::move(options), std::move(callback)); }, keys.size());
 }
 
+/// Two texts in braces would be taken for the ends of one key. Use `get_many` or `remove_many`.
+void get(Client&, norikv::detail::TwoTexts, GetOptions = {}) = delete;
+void remove(Client&, norikv::detail::TwoTexts, RemoveOptions = {}) = delete;
+
 [[nodiscard]] inline std::future<Result<Removed>> remove(Client& client, std::string_view key,
                                                          RemoveOptions options = {}) {
   return detail::of<Result<Removed>>(

@@ -317,6 +317,22 @@ class Headers(unittest.TestCase):
             errors = re.findall(r"error: .*", compile_alone(compiler, source, "-Wno-error").stderr)
             self.assertEqual(["remove a pair of braces" in error for error in errors], [True] * len(wrong), errors)
 
+    def test_two_texts_as_one_key(self) -> None:
+        """get and remove do not take two texts in braces for the ends of their key"""
+        keys = '{"left", "right"}'
+        calls = [f"c.NAME({keys}, [](auto) {{}})", f"c.NAME({keys}, {{.timeout = {{}}}}, [](auto) {{}})", f"b.NAME({keys})",
+                 f"coro::NAME(c, {keys})", f"future::NAME(c, {keys})"]
+        wrong = [call.replace("NAME", name) + ";" for call in calls for name in ("get", "remove")]
+        right = [call.replace(keys, key) for call in wrong for key in ('{"left"}', '{"left", 2}')]
+        source = """#include <norikv/blocking.hpp>
+            #include <norikv/coro.hpp>
+            using namespace norikv;
+            void calls(Client& c, blocking::Client& b) {
+            """ + "\n".join(wrong + right) + "}"
+        for compiler in filter(shutil.which, ("c++", "clang++-22")):
+            errors = re.findall(r"error: .*", compile_alone(compiler, source, "-Wno-error").stderr)
+            self.assertEqual(["deleted" in error for error in errors], [True] * len(wrong), errors)
+
     def test_coroutine_as_callback(self) -> None:
         """a lambda that returns a Task is refused as a callback, because nobody would start it"""
         done = compile_alone("c++", """#include <norikv/coro.hpp>

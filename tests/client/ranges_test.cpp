@@ -109,8 +109,22 @@ TEST_CASE("A bulk write reads a view of a generator later") {
   };
   const KeySource joined{generate() | std::views::join | std::views::drop(1)};
   const auto first = [](const auto& pair) { return std::get<0>(pair).front(); };
-  const KeySource zipped{std::views::zip(generate(), std::vector{1, 2, 3}) | std::views::transform(first)};
+  const KeySource zipped{std::views::zip(generate(), std::views::iota(0) | std::views::drop(1)) |
+                         std::views::transform(first)};
   CHECK(made == 0);
+}
+
+TEST_CASE("A bulk write copies a view that combines a container with a generator") {
+  int made = 0;
+  const auto generate = [&]() -> std::generator<std::string> {
+    for (;;) co_yield long_key(++made);
+  };
+  const Texts keys{"a", "b"};
+  const EntrySource zipped{std::views::zip(keys, generate())};
+  CHECK(made >= 2);
+  made = 0;
+  const EntrySource nested{std::views::zip(generate(), keys | std::views::drop(1))};
+  CHECK(made >= 1);
 }
 
 TEST_CASE("A bulk write reads a generator that is moved in as it proceeds, and any other during the call") {

@@ -7,6 +7,9 @@
 
 namespace norikv::detail {
 
+/// A parameter that matches `{"left", "right"}` better than a string view does.
+using TwoTexts = const char* const (&)[2];  // NOLINT(modernize-avoid-c-arrays)
+
 /// An element of a braced list of keys or entries. It converts like `Text`, a string or a string view, except from two
 /// pointers: `Text` would take `{"left", "right"}` for the beginning and the end of one text.
 template <class Text>

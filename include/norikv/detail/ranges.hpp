@@ -35,20 +35,35 @@ requires std::ranges::range<Base<View>>
 inline constexpr bool has_lazy_base<View> =
     !std::is_lvalue_reference_v<Base<View>> && is_read_later<std::remove_reference_t<Base<View>>>;
 
+/// Whether a view makes its elements without a container.
+template <class View>
+inline constexpr bool needs_no_container = is_read_later<View>;
+template <class View>
+requires std::ranges::view<Base<View>>
+inline constexpr bool needs_no_container<View> = needs_no_container<Base<View>>;
+template <class Value, class Bound>
+inline constexpr bool needs_no_container<std::ranges::iota_view<Value, Bound>> = true;
+#ifdef __cpp_lib_ranges_repeat
+template <class Value, class Bound>
+inline constexpr bool needs_no_container<std::ranges::repeat_view<Value, Bound>> = true;
+#endif
+
 // The views of several ranges have no `base()`.
+template <class... Views>
+inline constexpr bool are_lazy = (is_read_later<Views> || ...) && (needs_no_container<Views> && ...);
 #ifdef __cpp_lib_ranges_zip
 template <class... Views>
-inline constexpr bool has_lazy_base<std::ranges::zip_view<Views...>> = (is_read_later<Views> || ...);
+inline constexpr bool has_lazy_base<std::ranges::zip_view<Views...>> = are_lazy<Views...>;
 template <class F, class... Views>
-inline constexpr bool has_lazy_base<std::ranges::zip_transform_view<F, Views...>> = (is_read_later<Views> || ...);
+inline constexpr bool has_lazy_base<std::ranges::zip_transform_view<F, Views...>> = are_lazy<Views...>;
 #endif
 #ifdef __cpp_lib_ranges_cartesian_product
-template <class First, class... Others>
-inline constexpr bool has_lazy_base<std::ranges::cartesian_product_view<First, Others...>> = is_read_later<First>;
+template <class... Views>
+inline constexpr bool has_lazy_base<std::ranges::cartesian_product_view<Views...>> = are_lazy<Views...>;
 #endif
 #ifdef __cpp_lib_ranges_concat
 template <class... Views>
-inline constexpr bool has_lazy_base<std::ranges::concat_view<Views...>> = (is_read_later<Views> || ...);
+inline constexpr bool has_lazy_base<std::ranges::concat_view<Views...>> = are_lazy<Views...>;
 #endif
 
 /// A view that can be copied usually refers to the caller's data.
