@@ -90,8 +90,8 @@ coro::Task<Response> copy(Client& client, const Request& request, std::string_vi
 }
 
 Response readiness(const State& state) {
-  if (state.availability == norikv::Availability::available) return plain(200, "ready\n");
-  return plain(503, "no node is up\n");
+  if (state.availability == norikv::Availability::unavailable) return plain(503, "no node is up\n");
+  return plain(200, "ready\n");  // Requests may work even if the availability is unknown.
 }
 
 Response member_events(const Client& client, const Request& request) {

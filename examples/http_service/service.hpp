@@ -13,7 +13,7 @@ struct State {
   State& operator=(const State&) = delete;
 
   norikv::Client& client;
-  norikv::Availability availability = norikv::Availability::unknown;
+  norikv::Availability availability = norikv::Availability::unavailable;
   norikv::Subscription subscription;
 };
 

@@ -3,6 +3,7 @@
 
 #include <cstdlib>
 #include <iostream>
+#include <utility>
 
 #include <norikv/testing/cluster.hpp>
 #include <norikv/testing/loop_runner.hpp>
@@ -57,10 +58,40 @@ void test_busy_server() {
   check(response.headers.contains("Retry-After"), "the caller learns when to try again");
 }
 
+void test_refusals() {
+  World world;
+  const auto status_after = [&world](ScriptedReply reply) {
+    const Fault fault = world.cluster.reply_with(std::move(reply));
+    return world.answer({"GET", "/keys/greeting"}).status;
+  };
+  check(status_after({3, "invalid"}) == 400, "an invalid argument gives 400");
+  check(status_after({9, "another version"}) == 409, "a failed precondition gives 409");
+  check(status_after({7, "denied"}) == 500, "an error that a retry can't help gives 500");
+}
+
+void test_readiness() {
+  World world;
+  check(world.answer({"GET", "/ready"}).status == 503, "the service is not ready before it has connected");
+  world.state.availability = norikv::Availability::unknown;
+  check(world.answer({"GET", "/ready"}).status == 200, "refused topology streams do not take the service out");
+}
+
+void test_ended_scope() {
+  World world;
+  norikv::Scope scope;
+  http::Request request{"GET", "/keys/greeting"};
+  request.scope = scope;
+  scope.end();
+  check(world.answer(request).status == 503, "a cancelled request gives 503");
+}
+
 }  // namespace
 
 int main() {
   test_lost_answer();
   test_deadline();
   test_busy_server();
+  test_refusals();
+  test_readiness();
+  test_ended_scope();
 }

@@ -161,6 +161,19 @@ class Snippets(unittest.TestCase):
             self.assertIn(text, read(ROOT / path), f"{document.name} quotes {path}")
         self.assertGreaterEqual(len(quoted), 6)
 
+    def test_branches(self):
+        """every program text with a branch is run by branches_test.cpp, or is part of a test or of a tested program"""
+        def bare(text):
+            return "".join(re.sub(r"^#include.*", "", text, flags=re.MULTILINE).split())
+
+        tested = bare(read(ROOT / "tests" / "examples" / "branches_test.cpp"))
+        # A text that creates a client names a server which no test may dial.
+        untested = [f"{document.name}:{line}" for document, line, path, text in snippets()
+                    if "if (" in text and not path and "from_url(" not in text and bare(text) not in tested]
+        self.assertEqual(untested, [])
+        for name in ("claim(", "greet("):
+            self.assertIn(bare(next(text for _, _, _, text in snippets() if name in text)), tested)
+
     def test_guide(self):
         """the page of the guide's project links to each of its sources"""
         project = ROOT / "examples" / "http_service"

@@ -12,7 +12,7 @@ test('examples', python, suite: 'examples', timeout: 180, is_parallel: false,
   args: [files('examples.py'), meson.project_build_root() / 'examples'] + (cli_enabled ? [norikv_command.full_path()] : []))
 test('documents', python, suite: 'examples', args: files('documents.py'))
 
-recipes_test = executable('recipes_test', 'recipes_test.cpp', include_directories: tests_include,
+recipes_test = executable('recipes_test', ['branches_test.cpp', 'recipes_test.cpp'], include_directories: tests_include,
   dependencies: [norikv_user_dep, norikv_testing_user_dep, catch_dep, threads_dep], build_by_default: false,
   override_options: test_options)
 test('recipes', recipes_test, suite: 'examples', timeout: 60)

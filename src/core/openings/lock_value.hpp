@@ -7,8 +7,10 @@
 
 namespace norikv::core {
 
-/// What the key of the lock for openings holds. Different releases share it, so docs/reference.md#the-clients-own-keys
-/// has its format.
+/// What the key of the lock for openings holds. Different releases share it, so its format must stay: fields of the
+/// form `name=value;`, as in `version=1;state=held;owner=4f2a;write=7;epoch=12;shards=4;`. `version` is that of the
+/// format, and the other fields are these members. The owner is a random name, and the epoch shows whether it is long
+/// gone.
 struct LockValue {
   enum class State : std::uint8_t { free, claimed, held };
   State state = State::free;
