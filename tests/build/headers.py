@@ -331,7 +331,7 @@ class Headers(unittest.TestCase):
             """ + "\n".join(wrong + right) + "}"
         for compiler in filter(shutil.which, ("c++", "clang++-22")):
             errors = re.findall(r"error: .*", compile_alone(compiler, source, "-Wno-error").stderr)
-            self.assertEqual(["deleted" in error for error in errors], [True] * len(wrong), errors)
+            self.assertEqual(["ambiguous" in error for error in errors], [True] * len(wrong), errors)
 
     def test_coroutine_as_callback(self) -> None:
         """a lambda that returns a Task is refused as a callback, because nobody would start it"""

@@ -7,8 +7,10 @@
 
 namespace norikv::detail {
 
-/// A parameter that matches `{"left", "right"}` better than a string view does.
-using TwoTexts = const char* const (&)[2];  // NOLINT(modernize-avoid-c-arrays)
+/// A parameter that matches `{"left", "right"}` as well as a string view does, so that such a call is ambiguous.
+struct TwoTexts {
+  TwoTexts(const char* first, const char* second);
+};
 
 /// An element of a braced list of keys or entries. It converts like `Text`, a string or a string view, except from two
 /// pointers: `Text` would take `{"left", "right"}` for the beginning and the end of one text.
