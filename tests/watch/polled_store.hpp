@@ -37,6 +37,7 @@ class PolledStore : public watch::Server {
   std::size_t limit = 128;
   std::map<std::string, std::string> values;
   std::set<std::uint32_t> stalled;
+  bool lists_shards = true;
   std::size_t most_in_flight = 0;
   std::vector<std::pair<TimePoint, std::string>> started;
 
@@ -77,7 +78,7 @@ class PolledStore : public watch::Server {
     return error;
   }
 
-  [[nodiscard]] bool awaits_listing(std::uint64_t /*hash*/) const override { return false; }
+  [[nodiscard]] bool awaits_listing(std::uint64_t /*hash*/) const override { return !lists_shards; }
   [[nodiscard]] std::uint32_t total_shards() const override { return shards_; }
   [[nodiscard]] std::uint64_t progress() const override { return 0; }
   [[nodiscard]] std::optional<Error> failure_of(const watch::Poller::Key& key) const override {

@@ -107,6 +107,17 @@ TEST_CASE(
   CHECK(flags.poller.keys() == 300);
 }
 
+TEST_CASE("Keys in a shard's queue are reported as soon as the others when no view lists that shard") {
+  Flags flags{4, Start::together};
+  flags.limit = 8;
+  for (flags.started.clear(); flags.started.empty();) flags.run(1ms);
+  flags.lists_shards = false;
+  flags.run(1s);
+  flags.poller.on_test_result(std::nullopt, flags.now);
+  flags.run(watch::Poller::shortest_outage + watch::Poller::check_interval);
+  CHECK(flags.interrupted.size() == flags.values.size());
+}
+
 TEST_CASE("Polls that start together need few turns, and keep their interval") {
   Flags flags{4, Start::together};
   flags.started.clear();
