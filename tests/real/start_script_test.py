@@ -250,7 +250,7 @@ class WithCommand(WithScript):
 class StoredData(WithCommand):
     def test_folders_of_releases(self) -> None:
         """the data folder of an earlier release is served with all its keys, and takes writes"""
-        for release in ("0.10.0", "0.11.0", "0.12.0"):
+        for release in ("0.10.0", "0.11.0", "0.12.0", "0.13.0"):
             with self.subTest(release), self.script(shards=2) as script:
                 stored = self.unpack(script, release)
                 script.start()
