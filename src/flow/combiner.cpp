@@ -99,7 +99,7 @@ void Combiner::start_group(Key& key, TimePoint now) {
   request.group = {[&key] { return repeats_until(key); }, &key.group.obstacle,
                    [&key](TimePoint time) { return has_expired(key, time); }};
   if (request.is_update()) request.conditional->max_rounds = rounds;
-  key.group = {first.id, last->id, deadline};
+  key.group = {first.id, last->id, deadline, rounds};
   groups_.emplace(first.id, &key);
   session_.submit(std::move(request), callback_of(key, first), now);
 }
@@ -142,6 +142,7 @@ core::Callback Combiner::callback_of(Key& key, const Request& request) {
 
 void Combiner::start_round(Key& key, const std::optional<Entry>& found) {
   key.group.round = Round{.found = core::version_of(found), .entry = found, .is_first = !key.group.round};
+  --key.group.rounds_left;
   key.next = key.members.begin();
   for (Member& member : key.members) member.stores = false;
 }
@@ -283,9 +284,12 @@ core::Success Combiner::success_of(const Member& member, const Group& group, con
 bool Combiner::starts_over(const Member& member, const Group& group, const Error& error, TimePoint now) {
   if (error.maybe_applied || error.code == ErrorCode::closed) return false;
   if (member.request.is_update()) {
+    if (rounds_left(member.request) == 0) return false;
+    const bool has_more_time = member.request.deadline > group.deadline;
     const bool conflict = group.round && error.code == ErrorCode::precondition_failed;
-    const bool has_time = conflict ? now <= member.request.latest_round() : member.request.deadline > group.deadline;
-    return rounds_left(member.request) > 0 && has_time;
+    if (!conflict) return has_more_time;
+    // A conflict ends a group that has no round or no time left. A member that has joined it later can have more.
+    return (group.rounds_left == 0 || has_more_time) && now <= member.request.latest_round();
   }
   const bool of_value = error.code == ErrorCode::invalid_argument || error.code == ErrorCode::out_of_range;
   return member.request.id != group.last && (group.withdrawn || of_value);

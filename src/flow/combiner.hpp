@@ -75,6 +75,7 @@ class Combiner {
     core::OpId id{};
     core::OpId last{};  // of puts and removes, the one that is sent
     TimePoint deadline{};
+    std::uint32_t rounds_left = 0;
     bool withdrawn = false;  // cancelled from here
     std::optional<Round> round{};
     std::optional<core::Obstacle> obstacle{};  // set by the session if the group fails

@@ -21,6 +21,16 @@ core::Reply refused_connection() {
   return reply;
 }
 
+Service with_conflict(const Seen& seen) {
+  if (seen.method == wire::Method::get) return {2ms, test::found("other")};
+  return {100ms, test::status(9, "Version mismatch: expected term=0 index=1, got term=0 index=2"), false};
+}
+
+core::Conditional append(const std::string& letter, std::uint32_t max_rounds = UpdateOptions{}.max_rounds) {
+  const auto change = [letter](const std::optional<Entry>& entry) { return Change::store(entry->value + letter); };
+  return {core::Conditional::Kind::update, "0", change, max_rounds};
+}
+
 }  // namespace
 
 // The puts that wait behind the first one share its cause.
@@ -97,6 +107,42 @@ TEST_CASE("A combined write does not report an outage that had ended before it")
   world.run_until([&] { return errors.size() == 2; });
   CHECK(errors[0].cause == ErrorCause::connection_refused);
   CHECK(errors[1].cause == ErrorCause::none);
+}
+
+TEST_CASE("A combined update that keeps meeting conflicts fails its condition, however its time runs out") {
+  ClientOptions options = one_node();
+  options.writes = {};
+  options.timeout = GENERATE(range(200, 700, 10)) * 1ms;
+  World world{options};
+  const Store store{world};
+  world.submit(core::Effect::write, {"0", "shows how long a write takes"}, 5s, [](const Error*) {});
+  world.run_for(1s);
+  world.serve = with_conflict;
+  std::optional<Error> error;
+  world.submit(append("a"), [&](const Error& found) { error = found; });
+  world.run_until([&] { return error.has_value(); });
+  CAPTURE(options.timeout, error->describe());
+  CHECK(error->code == ErrorCode::precondition_failed);
+  CHECK_FALSE(error->maybe_applied);
+}
+
+TEST_CASE("An update that has joined a group goes on after its conflict, if it has more rounds or more time") {
+  const auto [first_rounds, joins_after, conflicts_for] =
+      GENERATE(table<std::uint32_t, Duration, Duration>({{1, 0s, 50ms}, {UpdateOptions{}.max_rounds, 2s, 5s}}));
+  ClientOptions options = combining();
+  options.timeout = 5s;
+  options.writes.confirm = Confirm::never;
+  World world{options};
+  world.serve = [&](const Seen& seen) {
+    return seen.method == wire::Method::put && world.elapsed() > conflicts_for ? Service{} : with_conflict(seen);
+  };
+  std::string failed;
+  world.submit(append("a", first_rounds), [&](const Error&) { failed += "a"; });
+  if (joins_after > 0s) world.run_for(joins_after);
+  world.submit(append("b"), [&](const Error&) { failed += "b"; });
+  world.run_for(10s);
+  CHECK(failed == "a");
+  CHECK(world.stored["0"] == "otherb");
 }
 
 }  // namespace norikv::flow_combined_errors_test
