@@ -16,7 +16,7 @@ export interface KeySetEvent<Value = Buffer> {
   /**
    * The entry of each key, or null if the store lacks it. Without an `error`, it has every key of the list. With one, it
    * has the last known states, and lacks the keys that have never been read. You can keep it, because it never changes.
-   * Later events share its entries, so do not modify those.
+   * Later events share its entries, so do not modify those. The keys are in no particular order.
    */
   entries: ReadonlyMap<string, Entry<Value> | null>;
   /** The keys of `entries` that are new or have changed since the last event that the loop got. */
