@@ -383,7 +383,8 @@ class Replays(WithCommand):
     def test_cancelled_replay(self) -> None:
         """the data is damaged once a killed program has made the server drop an engine"""
         script = self.with_long_log()
-        (script.folder / "norikv").write_text(f"#!/bin/sh\nexec sleep {2 * PATIENCE}\n")  # keeps the start from opening a shard
+        # This command keeps the start from opening a shard.
+        (script.folder / "norikv").write_text(f'#!/bin/sh\n[ "$1" != warm ] || exec sleep {2 * PATIENCE}\nexec "{NORIKV}" "$@"\n')
         (script.folder / "norikv").chmod(0o755)
         script.launch(PATH=f"{script.folder}:{os.environ['PATH']}")
         wait_until(lambda: listens(script.private_address), "the server listens")
