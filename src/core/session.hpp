@@ -161,6 +161,10 @@ class Session {
     if (has_own_thread_) return std::nullopt;
     return writes_.timer_lateness(lane, now);
   }
+  /// Whether this write would be unlikely to end before its deadline, if it were sent now.
+  [[nodiscard]] bool is_too_late(const Request& write, TimePoint now) const {
+    return writes_.is_too_late(write.place().lane, write.deadline - now);
+  }
   /// The shard's operation that was submitted first; none if it has none.
   [[nodiscard]] std::optional<OpId> oldest_operation(std::uint32_t shard);
   [[nodiscard]] bool has_operations() const { return operations_.size() > 0; }

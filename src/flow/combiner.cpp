@@ -98,8 +98,11 @@ void Combiner::start_group(Key& key, TimePoint now) {
   request.can_restart = can_restart;
   request.group = {[&key] { return repeats_until(key); }, &key.group.obstacle,
                    [&key](TimePoint time) { return has_expired(key, time); }};
-  if (request.is_update()) request.conditional->max_rounds = rounds;
-  key.group = {first.id, last->id, deadline, rounds};
+  if (request.is_update()) {
+    request.conditional->max_rounds = rounds;
+    request.conditional->conflict = last->conditional->conflict;
+  }
+  key.group = {first.id, last->id, deadline};
   groups_.emplace(first.id, &key);
   session_.submit(std::move(request), callback_of(key, first), now);
 }
@@ -142,7 +145,6 @@ core::Callback Combiner::callback_of(Key& key, const Request& request) {
 
 void Combiner::start_round(Key& key, const std::optional<Entry>& found) {
   key.group.round = Round{.found = core::version_of(found), .entry = found, .is_first = !key.group.round};
-  --key.group.rounds_left;
   key.next = key.members.begin();
   for (Member& member : key.members) member.stores = false;
 }
@@ -235,6 +237,7 @@ void Combiner::finish_group(Key& key, const core::Outcome& outcome, TimePoint no
       member->grouped = false;
       member->stores = false;
       member->has_stored = false;
+      if (member->request.is_update() && error.mismatch) member->request.conditional->conflict = error.mismatch;
       // The group was cancelled for another member. This one must not wait behind the shard's whole queue again.
       if (key.group.withdrawn) member->request.ordered_by_key = true;
       continue;
@@ -281,15 +284,15 @@ core::Success Combiner::success_of(const Member& member, const Group& group, con
 }
 
 /// Whether the group has failed without effect, for a reason that is not this member's.
-bool Combiner::starts_over(const Member& member, const Group& group, const Error& error, TimePoint now) {
+bool Combiner::starts_over(const Member& member, const Group& group, const Error& error, TimePoint now) const {
   if (error.maybe_applied || error.code == ErrorCode::closed) return false;
   if (member.request.is_update()) {
     if (rounds_left(member.request) == 0) return false;
-    const bool has_more_time = member.request.deadline > group.deadline;
-    const bool conflict = group.round && error.code == ErrorCode::precondition_failed;
-    if (!conflict) return has_more_time;
-    // A conflict ends a group that has no round or no time left. A member that has joined it later can have more.
-    return (group.rounds_left == 0 || has_more_time) && now <= member.request.latest_round();
+    // A put without a version can be refused with the code of a conflict for other reasons.
+    const bool conflict =
+        error.code == ErrorCode::precondition_failed && group.round && (group.round->found || error.mismatch);
+    if (!conflict) return member.request.deadline > group.deadline;
+    return now <= member.request.latest_round() && !session_.is_too_late(member.request, now);
   }
   const bool of_value = error.code == ErrorCode::invalid_argument || error.code == ErrorCode::out_of_range;
   return member.request.id != group.last && (group.withdrawn || of_value);

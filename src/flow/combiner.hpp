@@ -75,7 +75,6 @@ class Combiner {
     core::OpId id{};
     core::OpId last{};  // of puts and removes, the one that is sent
     TimePoint deadline{};
-    std::uint32_t rounds_left = 0;
     bool withdrawn = false;  // cancelled from here
     std::optional<Round> round{};
     std::optional<core::Obstacle> obstacle{};  // set by the session if the group fails
@@ -101,7 +100,7 @@ class Combiner {
   [[nodiscard]] static bool joins(const Member& member, const Key& key, TimePoint now);
   void finish_group(Key& key, const core::Outcome& outcome, TimePoint now);
   [[nodiscard]] static core::Success success_of(const Member& member, const Group& group, const core::Success& success);
-  [[nodiscard]] static bool starts_over(const Member& member, const Group& group, const Error& error, TimePoint now);
+  [[nodiscard]] bool starts_over(const Member& member, const Group& group, const Error& error, TimePoint now) const;
   bool postpone(Member& member, TimePoint now);
   void leave(Position position, ErrorCode code, TimePoint now);
   void fail_alone(Position position, ErrorCode code, std::string_view why, TimePoint now);

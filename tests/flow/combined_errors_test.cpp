@@ -118,12 +118,18 @@ TEST_CASE("A combined update that keeps meeting conflicts fails its condition, h
   world.submit(core::Effect::write, {"0", "shows how long a write takes"}, 5s, [](const Error*) {});
   world.run_for(1s);
   world.serve = with_conflict;
-  std::optional<Error> error;
-  world.submit(append("a"), [&](const Error& found) { error = found; });
-  world.run_until([&] { return error.has_value(); });
-  CAPTURE(options.timeout, error->describe());
-  CHECK(error->code == ErrorCode::precondition_failed);
-  CHECK_FALSE(error->maybe_applied);
+  std::vector<Error> errors;
+  const auto [updates, gap] = GENERATE(table<std::size_t, Duration>({{1, 0ms}, {2, 1ms}, {2, 15ms}, {2, 45ms}}));
+  for (std::size_t update = 0; update < updates; ++update) {
+    world.submit(append("a"), [&](const Error& error) { errors.push_back(error); });
+    world.run_for(gap);
+  }
+  world.run_until([&] { return errors.size() == updates; });
+  for (const Error& error : errors) {
+    CAPTURE(options.timeout, updates, gap, error.describe());
+    CHECK(error.code == ErrorCode::precondition_failed);
+    CHECK_FALSE(error.maybe_applied);
+  }
 }
 
 TEST_CASE("An update that has joined a group goes on after its conflict, if it has more rounds or more time") {
@@ -143,6 +149,23 @@ TEST_CASE("An update that has joined a group goes on after its conflict, if it h
   world.run_for(10s);
   CHECK(failed == "a");
   CHECK(world.stored["0"] == "otherb");
+}
+
+TEST_CASE("A combined update of a missing key is not repeated if its put is refused for another reason") {
+  World world{combining()};
+  int puts = 0;
+  world.serve = [&](const Seen& seen) {
+    if (seen.method == wire::Method::get) return Service{2ms, test::missing()};
+    ++puts;
+    return Service{2ms, test::status(9, "the store is read-only"), false};
+  };
+  std::optional<Error> error;
+  const auto create = [](const std::optional<Entry>&) { return Change::store("new"); };
+  world.submit({core::Conditional::Kind::update, "0", create, UpdateOptions{}.max_rounds},
+               [&](const Error& found) { error = found; });
+  world.run_until([&] { return error.has_value(); });
+  CHECK(error->message.contains("read-only"));
+  CHECK(puts == 1);
 }
 
 }  // namespace norikv::flow_combined_errors_test

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include <norikv/error.hpp>
 #include <norikv/update.hpp>
 
 namespace norikv::core {
@@ -22,6 +23,8 @@ struct Conditional {
   std::uint32_t rounds = 0;      ///< Calls of `update` so far.
   bool decided = false;          ///< With `update`: there is a result, valid while the key is unchanged.
   bool allows_ttl = false;       ///< With `update`: `UpdateOptions::unenforced`.
+  /// With `update`: the latest conflict after which it has gone on, also in an earlier group of combined writes.
+  std::optional<VersionMismatch> conflict{};
 };
 
 [[nodiscard]] inline std::optional<Version> version_of(const std::optional<Entry>& entry) {

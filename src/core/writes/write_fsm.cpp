@@ -29,7 +29,7 @@ WriteStep WriteFsm::start(const WriteContext& context) {
   std::uint32_t commits =
       context.confirmer.commits_to_spread(request_, context.cluster.known_leader(request_.shard),
                                           context.pipeline.contention(request_.place(), context.now), context.now);
-  if (conflict_) {
+  if (request_.conditional && request_.conditional->conflict) {
     const Duration left = std::max(request_.latest_round() - context.now, Duration{0});
     commits = static_cast<std::uint32_t>(std::min<Duration::rep>(commits, left / server::commit_interval));
   }
@@ -228,14 +228,14 @@ WriteStep WriteFsm::on_conflict(const WriteContext& context, std::optional<Versi
 bool WriteFsm::try_begin_round(const WriteContext& context, std::optional<Version> found) {
   if (!may_decide_again() || context.now > request_.latest_round()) return false;
   request_.conditional->decided = false;
-  conflict_ = VersionMismatch{request_.expected, found};
+  request_.conditional->conflict = VersionMismatch{request_.expected, found};
   return true;
 }
 
 std::optional<step::Fail> WriteFsm::failure_by_conflict() const {
-  if (!conflict_ || may_be_applied()) return std::nullopt;
-  step::Fail failure = fail_condition(conflict_->actual);
-  failure.why.mismatch = conflict_;
+  if (!request_.conditional || !request_.conditional->conflict || may_be_applied()) return std::nullopt;
+  step::Fail failure = fail_condition(std::nullopt);
+  failure.why.mismatch = request_.conditional->conflict;
   return failure;
 }
 

@@ -157,11 +157,10 @@ class WriteFsm {
   Confirmation confirmation_;
   Stage stage_ = Stage::request;
   bool has_place_ = false;
-  bool maybe_applied_before_ = false;        // an earlier attempt may have taken effect, and no read will tell
-  std::optional<Verdict> unknown_outcome_;   // the last failure of an attempt that may have been applied
-  std::unique_ptr<Correction> correction_;   // on the heap, because it is rare and every operation has this object
-  std::optional<VersionMismatch> conflict_;  // the latest one, after which an update has begun another round
-  wire::Payload get_;                        // of the key
+  bool maybe_applied_before_ = false;       // an earlier attempt may have taken effect, and no read will tell
+  std::optional<Verdict> unknown_outcome_;  // the last failure of an attempt that may have been applied
+  std::unique_ptr<Correction> correction_;  // on the heap, because it is rare and every operation has this object
+  wire::Payload get_;                       // of the key
   std::string idempotency_key_;
   TimePoint read_at_{};                     // when the key was last seen unchanged
   TimePoint corrects_until_{};              // after a recheck has found another entry
