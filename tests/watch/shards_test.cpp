@@ -110,7 +110,11 @@ TEST_CASE(
 TEST_CASE("Keys in a shard's queue are reported as soon as the others when no view lists that shard") {
   Flags flags{4, Start::together};
   flags.limit = 8;
+  // A short stall at the start of a round fills the queue.
+  flags.stalled = {2};
   for (flags.started.clear(); flags.started.empty();) flags.run(1ms);
+  flags.run(200ms);
+  flags.stalled.clear();
   flags.lists_shards = false;
   flags.run(1s);
   flags.poller.on_test_result(std::nullopt, flags.now);
